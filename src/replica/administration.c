@@ -2,6 +2,8 @@
 #include "replica_priv.h"
 
 #include <errno.h>
+#include "../raft/conf.h"
+#include "../wire/last_copy.h"
 
 #define SUSPEND_MS_MAX 3600000u
 
@@ -61,6 +63,46 @@ static void send_mounts(struct replica *r, struct replica_client *c, uint64_t re
 	buf_free(&list);
 }
 
+/* If `ask` removes a member with data, and leaves only one voter with data, returns that voter. Otherwise returns 0. */
+static raft_id find_last_server(const struct raft_conf *conf, const struct wire_admin *ask)
+{
+	const raft_id witness = raft_conf_witness(conf);
+	raft_id last = 0;
+
+	if (ask->kind != WIRE_ADMIN_REMOVE || ask->member == witness ||
+	    !raft_conf_is_member(conf, ask->member))
+		return 0;
+	for (unsigned i = 0; i < conf->n_voters; i++) {
+		if (conf->voters[i] == ask->member || conf->voters[i] == witness)
+			continue;
+		if (last != 0)
+			return 0;
+		last = conf->voters[i];
+	}
+	return last;
+}
+
+/* Nobody can repair the store of the last server, so a removal waits until that store is known to be intact. A leader
+ * never removes itself, so the last server leads by then. Returns whether the client was asked to repeat its request. */
+static bool delay_removal(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
+{
+	const raft_id last = core_leads(r->core) ? find_last_server(core_conf(r->core), ask) : 0;
+	const bool is_own = last == core_id(r->core);
+
+	if (is_own ? replica_is_damaged(r) : repair_is_needed_by(r->repair, last))
+		members_reply(r->members, c, ask->id, RFS_EBUSYLIMIT,
+		              "node %llu would be the last server, and must first replace its "
+		              "damaged store",
+		              ull(last));
+	else if (is_own && !checking_demand(r->checking))
+		members_reply(r->members, c, ask->id, RFS_EBUSYLIMIT,
+		              LAST_COPY_IS_CHECKED " (node %llu, step %llu)", ull(last),
+		              ull(checking_count_steps(r->checking)));
+	else
+		return false;
+	return true;
+}
+
 /* Handle a request to add, remove or change a member. Before calling members_handle(), look up in the roster (the list
  * of permitted hosts) whether that member is a witness or a standby. A member that is not in the roster counts as a
  * witness if the request says so, or if the request comes from a witness's host. */
@@ -78,7 +120,7 @@ static void change_members(struct replica *r, struct replica_client *c,
 		rc = settings_check_version(r->settings, FS_VERSION_0_4);
 	if (rc != 0)
 		members_reply(r->members, c, ask.id, rc, ROSTER_WITNESS_NEEDS_UPGRADE);
-	else
+	else if (!delay_removal(r, c, &ask))
 		members_handle(r->members, c, &ask);
 }
 

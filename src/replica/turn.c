@@ -199,7 +199,7 @@ static bool must_check_yield(const struct replica *r)
 
 	return replica_is_damaged(r) || receiver_is_busy(r->receiver) ||
 	       compaction_waits_for_store(r->compaction) ||
-	       store_scrub_wanted(store) > store_scrubbed(store);
+	       (store_scrub_wanted(store) > store_scrubbed(store) && !checking_is_urgent(r->checking));
 }
 
 /* Do what a node does not do with a damaged store. Returns when the next turn must begin for that. */

@@ -277,21 +277,6 @@ static void open_visit(struct sim_node *v, struct sim_visit *c, struct cert_host
 		replica_identify_client(c->client, identity->key, "", 0);
 }
 
-/* Whether the leader's store has damage that the leader has not noticed yet, and `id` is the only voter that could
- * repair it. */
-static bool has_last_intact_store(const struct sim_node *leader, raft_id id)
-{
-	const struct sim *s = leader->sim;
-
-	if (!node_leads(leader) || !leader->spoiled || replica_is_damaged(leader->replica))
-		return false;
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (v->id != id && raft_conf_is_voter(&leader->conf_now, v->id) &&
-		    !node_is_witness(v) && node_has_sound_data(v))
-			return false;
-	return true;
-}
-
 /* Deliver a request of raftctl to a node. */
 static void deliver_admin(struct sim_node *v, const struct sim_parcel *p,
                           const struct wire_message *m)
@@ -302,9 +287,6 @@ static void deliver_admin(struct sim_node *v, const struct sim_parcel *p,
 	if (p->number != h->request && m->admin->nonce.term != 0)
 		sim_trace(v->sim, "node %u: gets a late copy of a request of kind %d", v->at + 1,
 		          m->admin->kind);
-	if (m->admin->kind == WIRE_ADMIN_REMOVE && has_last_intact_store(v, m->admin->member) &&
-	    EXCUSED(LAST_SERVER_HAS_DAMAGE))
-		return;
 	if (!keep_visit(v, c, NULL))
 		open_visit(v, c, h, NULL);
 	rfs_check(replica_receive_request(c->client, m, NULL) == 0);

@@ -196,6 +196,15 @@ static bool keeps_probed_majority(const struct sim_node *leader, const struct si
 	return true;
 }
 
+/* Likewise, once `v` has begun the check that lets it become the last server. */
+static bool keeps_checked_majority(const struct sim_node *v)
+{
+	const bool is_checked =
+	        v->up && (checking_is_urgent(v->replica->checking) || checking_has_passed(v->replica->checking));
+
+	return !is_checked || keeps_majority(v->sim, &v->id, 1, v);
+}
+
 bool operator_is_settled(const struct sim *s, const struct sim_node *v)
 {
 	for (unsigned i = 0; i < s->plan.nodes; i++)
@@ -244,5 +253,5 @@ bool operator_may_lose(struct sim *s, const struct sim_node *v)
 		if (can_pass_for_new(c, v))
 			return false;
 	}
-	return true;
+	return keeps_checked_majority(v);
 }

@@ -3,8 +3,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../wire/last_copy.h"
 
 #define CLIENT_ADMIN_AGAIN_MS 40u /* time until an administrative request is repeated */
 
@@ -52,6 +54,11 @@ static void retry_later(struct admin_wait *w, const char *why)
 
 /* ---- answers ---- */
 
+static bool shows_progress(const struct admin_wait *w, const char *text)
+{
+	return strncmp(text, LAST_COPY_IS_CHECKED, strlen(LAST_COPY_IS_CHECKED)) == 0 && strcmp(text, w->why) != 0;
+}
+
 void admin_take_reply(struct admins *as, struct link *l, const struct wire_admin_reply *reply)
 {
 	struct admin_wait *w;
@@ -63,6 +70,8 @@ void admin_take_reply(struct admins *as, struct link *l, const struct wire_admin
 		retry_later(w, reply->text);
 		leader_refused(as->leader, l, reply->leader_id, reply->leader_address);
 	} else if (reply->code == RFS_EBUSYLIMIT) {
+		if (shows_progress(w, reply->text))
+			w->deadline_ms = client_now(as->core) + w->timeout_ms;
 		retry_later(w, reply->text);
 		if (reply->nonce.term != 0) {
 			w->what.nonce = reply->nonce;

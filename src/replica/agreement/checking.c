@@ -15,7 +15,15 @@
 #define BUSY_PAUSES  50u
 #define IDLE_PAUSES  3u
 #define PAUSE_MS_MAX 500u
-#define RETRY_MS     100u /* if a check cannot begin, try again after this time */
+#define RETRY_MS     100u   /* if a check cannot begin, try again after this time */
+#define PASSED_MS    60000u /* the result of a demanded check counts for this long */
+
+enum demand {
+	DEMAND_NONE,
+	DEMAND_NEW, /* a check that is in progress began too early */
+	DEMAND_RUNNING,
+	DEMAND_PASSED,
+};
 
 struct checking {
 	struct replica_job job; /* runs one step of the check in the background */
@@ -29,6 +37,11 @@ struct checking {
 	uint64_t good_s;    /* when a check last found no damage, in seconds since 1970 */
 	int rc;             /* result of the last step; 1: the check is not finished */
 	struct rfs_err err;
+	uint64_t steps;
+
+	enum demand demand;
+	uint64_t passed_ms;
+	raft_index passed_conf; /* the index of the configuration at that time */
 };
 
 struct checking *checking_new(struct core *core)
@@ -52,6 +65,7 @@ static bool open_check(struct checking *ck)
 		return false;
 	core_hold_store(ck->core);
 	ck->began_ms = core_now_ms(ck->core);
+	ck->steps = 0;
 	return true;
 }
 
@@ -78,8 +92,14 @@ static void finish_check(struct checking *ck)
 	ck->due_ms = core_now_ms(ck->core) + core_opts(ck->core)->check_interval_ms;
 	if (ck->rc == 0) {
 		ck->good_s = (uint64_t)core_date_s(ck->core);
+		if (ck->demand == DEMAND_RUNNING) {
+			ck->demand = DEMAND_PASSED;
+			ck->passed_ms = core_now_ms(ck->core);
+			ck->passed_conf = core_status(ck->core).conf_index;
+		}
 		return;
 	}
+	ck->demand = DEMAND_NONE;
 	ck->err.code = RFS_ECORRUPT; /* a read error counts as damage too */
 	core_fail_store(ck->core, &ck->err);
 }
@@ -104,6 +124,33 @@ void checking_repeat_soon(struct checking *ck)
 	ck->due_ms = 0;
 }
 
+/* ---- checks on demand ---- */
+
+bool checking_is_urgent(const struct checking *ck)
+{
+	return ck->demand == DEMAND_NEW || ck->demand == DEMAND_RUNNING;
+}
+
+bool checking_has_passed(const struct checking *ck)
+{
+	return ck->demand == DEMAND_PASSED && core_now_ms(ck->core) - ck->passed_ms < PASSED_MS &&
+	       core_status(ck->core).conf_index == ck->passed_conf;
+}
+
+bool checking_demand(struct checking *ck)
+{
+	if (!is_enabled(ck) || checking_has_passed(ck))
+		return true;
+	if (!checking_is_urgent(ck))
+		ck->demand = DEMAND_NEW;
+	return false;
+}
+
+uint64_t checking_count_steps(const struct checking *ck)
+{
+	return ck->steps;
+}
+
 /* ---- steps ---- */
 
 static void read_records(struct replica_job *job)
@@ -121,6 +168,7 @@ static void on_records_read(struct replica_job *job)
 
 	rfs_check(ck->is_in_step && ck->check != NULL);
 	ck->is_in_step = false;
+	ck->steps++;
 	ck->applied = core_applied(ck->core);
 	ck->due_ms = core_now_ms(ck->core) + min_u64(pause_ms, PAUSE_MS_MAX);
 	if (ck->rc == 0)
@@ -136,9 +184,11 @@ void checking_work(struct checking *ck, bool must_yield)
 
 	if (ck->is_in_step)
 		return;
-	if (must_yield)
+	if (must_yield || ck->demand == DEMAND_NEW)
 		close_check(ck);
-	if (now < checking_wake_ms(ck))
+	if (ck->demand == DEMAND_NEW)
+		ck->demand = DEMAND_RUNNING;
+	if (now < checking_wake_ms(ck) && !checking_is_urgent(ck))
 		return;
 	if (must_yield || (ck->check == NULL && !open_check(ck))) {
 		ck->due_ms = now + RETRY_MS;

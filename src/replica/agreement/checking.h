@@ -21,6 +21,15 @@ void checking_begin(struct checking *ck);
 void checking_work(struct checking *ck, bool must_yield);
 uint64_t checking_wake_ms(const struct checking *ck);
 void checking_repeat_soon(struct checking *ck);
+
+/* Whether a check that began on demand has lately found the store intact, or checks are disabled. If not, such a check
+ * begins or continues, without pauses, so call this again later. A result counts for a minute, unless the members
+ * change. */
+bool checking_demand(struct checking *ck);
+bool checking_is_urgent(const struct checking *ck);       /* a demanded check has not ended yet */
+bool checking_has_passed(const struct checking *ck);      /* its result still counts */
+uint64_t checking_count_steps(const struct checking *ck); /* of the latest check */
+
 /* When a check last found the store intact, in seconds since 1970. Returns 0 if no check has done so since this process
  * started. */
 uint64_t checking_last_good_s(const struct checking *ck);

@@ -276,6 +276,16 @@ def test_nodes_without_a_healthy_peer_stop_and_name_the_way_out(env):
         check("no healthy node leads" in c.nodes[id].said(), f"node {id} names no way out")
 
 
+@limit(90)
+def test_the_last_server_is_repaired_before_the_other_one_is_removed(env):
+    with Fragile(env, n=2) as c:
+        c.lead(1)
+        c.lose(1, "D")
+        c.ctl("member", "remove", 2, "--timeout", "30", seconds=60)
+        check(REPLACED in c.log(1).read_text(), "node 2 was removed before node 1 had its copy")
+        equal({key: c.ctl("get", key).stdout for key in FILES}, FILES, "the files on the last server")
+
+
 @limit(60)
 def test_the_only_node_stops_and_its_log_rebuilds_the_store(env):
     with Fragile(env, n=1, check_interval_s=1, cut=False) as c:
