@@ -21,6 +21,7 @@
 #define LOG_LINE_MS      5000u       /* pause between repeated messages about a full disk */
 #define QUIET_MS         5000u       /* clients are idle if none has sent a change for this time */
 #define TRIM_LOST_MS     2000u       /* if a TRIM entry is not applied by then, propose another */
+#define SETTLE_MS        5000u       /* see own_lacking_bytes() */
 #define COPY_STEP_PART   16          /* one entry copies about this part of the reserve */
 
 /* Log segments and so on: each size is 1/PART of the disk, between MIN and MAX. */
@@ -68,6 +69,7 @@ struct space {
 	struct node_report lacking[RAFT_MEMBERS_MAX]; /* their wire_room.lacking_bytes */
 
 	uint64_t measured_ms;    /* when the free disk space was last measured */
+	uint64_t short_ms;       /* when less than the reserve was last free */
 	uint64_t measured_bytes; /* core_appended_bytes() at that time */
 	uint64_t transfer_ms;    /* when a full disk last made this node transfer the leadership */
 	uint64_t logged_ms;      /* when a message about a full disk was last printed */
@@ -92,6 +94,8 @@ static bool measure(struct space *s)
 	reserve = min_u64(wire_room_reserve_bytes(disk_size_bytes(s->size)),
 	                  max_u64(s->total_bytes / 2, SHRUNK_RESERVE_BYTES));
 	s->reserve_bytes = max_u64(s->reserve_bytes, reserve);
+	if (s->free_bytes < s->reserve_bytes)
+		s->short_ms = core_now_ms(s->core);
 	return true;
 }
 
@@ -158,9 +162,10 @@ uint64_t space_hold_bytes(const struct space *s)
 
 static uint64_t own_lacking_bytes(const struct space *s)
 {
-	/* Hysteresis: there is enough space again only when 1/8 more than the reserve is free. */
-	uint64_t want =
-	        s->room == ROOM_ENOUGH ? s->reserve_bytes : s->reserve_bytes + s->reserve_bytes / 8;
+	/* Hysteresis: a disk that has just been full needs 1/8 more than the reserve. That ends after a while, because the
+	 * disk may never have so much space. */
+	const bool was_just_full = s->room != ROOM_ENOUGH && core_now_ms(s->core) - s->short_ms < SETTLE_MS;
+	const uint64_t want = s->reserve_bytes + (was_just_full ? s->reserve_bytes / 8 : 0);
 
 	return want - min_u64(want, s->free_bytes);
 }

@@ -180,3 +180,14 @@ def test_nodes_survive_when_other_programs_fill_their_disks_completely(env):
         equal((m / "renamed").read_bytes(), content(30, 20 << 10), "the file renamed")
         equal(set(os.listdir(m.path)) - {"new"}, {"renamed", "again"} | {f"f{i}" for i in range(31, 60)}, "names")
         cluster.wait_agreed()
+
+
+@limit(60)
+def test_a_full_node_resumes_with_little_more_than_its_reserve(env):
+    with cluster_on_small_disks(env, n=1) as (cluster, disks):
+        keep_full(cluster, disks.values())
+        reserve = disks[1].size // 8
+        with open(disks[1].filler, "r+b") as filler:  # leave_free() would free the whole disk for a moment
+            filler.truncate(disks[1].filler.stat().st_size + disks[1].free() - reserve - reserve // 12)
+        disks[1].sync()
+        wait_for(lambda: cluster.ctl("set", "key", "value", code=None).returncode == 0, 20, "writes to work again", every=0.5)
