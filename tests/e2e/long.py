@@ -7,6 +7,7 @@ The entries have the same form as those of quick.py. After `make test-rest`, bui
 TESTS = """
     api_bursts.bursts_beside_a api_limits.clients_that_stop certificates.a_removed_member certificates.a_voter_whose clones.a_clone_of_a
     cut_links damaged_store.a_large_store damaged_store.nodes_without_a disk_full.each_node_on disk_full.three_nodes_on emergencies
+    disk_full.a_node_that_has_used_up
     failover.no_operation_fails fleet.only_an_ephemeral freeing.other_clients history_shares.undo_beside_jobs_of_raftctl
     idle_disks.an_idle_follower idle_disks.an_idle_witness idle_disks.the_others_remember in_use.a_replaced_file large_dir
     lock_run.a_command_outlasts lock_run.rounds long_entries.a_long_entry long_entries.nodes_that_stop move.one_host_and networks

@@ -4,6 +4,7 @@ removed. As soon as there is space again, writes work again."""
 import errno
 import fcntl
 import os
+import shutil
 import time
 
 from disks import IS_EMULATED, MIB, cluster_on_small_disks, small_disk
@@ -191,3 +192,24 @@ def test_a_full_node_resumes_with_little_more_than_its_reserve(env):
             filler.truncate(disks[1].filler.stat().st_size + disks[1].free() - reserve - reserve // 12)
         disks[1].sync()
         wait_for(lambda: cluster.ctl("set", "key", "value", code=None).returncode == 0, 20, "writes to work again", every=0.5)
+
+
+@limit(90)
+def test_a_node_that_has_used_up_its_reserve_gets_a_copy_in_place_of_its_store(env):
+    """The steps of docs/reference/disks.md."""
+    with cluster_on_small_disks(env) as (cluster, disks):
+        full = cluster.wait_leader() % 3 + 1
+        disks[full].wait_settled()
+        disks[full].leave_free(disks[full].size // 4)
+        keys = []
+        while "The log is waiting for free space" not in cluster.log(full).read_text():
+            keys.append(f"key{len(keys)}")
+            cluster.ctl("set", keys[-1], "-", data=os.urandom(MIB // 4))
+        for key in keys[1:]:
+            cluster.ctl("delete", key)
+        cluster.ctl("destroy", keys[1], "--wait", "1", code=None)  # frees the deleted files at once
+        cluster.stop(full)
+        shutil.rmtree(cluster.data(full) / "store")
+        cluster.start(full)
+        cluster.wait_agreed(seconds=40)
+        wait_for(lambda: not cluster.status()[full]["disk_full"], 20, f"node {full} to have space again")
