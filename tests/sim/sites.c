@@ -55,7 +55,7 @@ static bool add_standby(struct sim_sites *all)
 			all->unadded &= ~(1u << v->at);
 		if ((all->unadded >> v->at & 1) == 0 ||
 		    (v->up && v->is_old && s->plan.old_version < FS_VERSION_1_1 &&
-		     EXCUSED(OLD_RELEASE_COMPARES_NOTHING)))
+		     EXCUSED(OLD_RELEASE_LACKS_FEATURE)))
 			continue;
 		if (s->certs != NULL) {
 			errand_join_as_standby(cert_host_of(v));
