@@ -259,7 +259,9 @@ static struct pages *find_or_add(struct mount *m, struct inode *i)
 		i->pages = mem_zalloc(sizeof(*i->pages));
 		i->pages->inode = i;
 		i->pages->checked_size = i->kernel_size;
-		i->pages->clean_pages.total_bytes = &m->pages.clean_bytes;
+		if (m->pages.all == NULL)
+			m->pages.clean_copies = mem_zalloc(sizeof(*m->pages.clean_copies));
+		i->pages->clean_pages.copies = m->pages.clean_copies;
 		DL_APPEND(m->pages.all, i->pages);
 	}
 	return i->pages;
@@ -316,6 +318,12 @@ void pages_note_unknown(struct mount *m, struct inode *i)
 	check_soon(m, p);
 }
 
+void pages_note_edited(struct inode *i, uint64_t offset, size_t len)
+{
+	if (i != NULL && i->pages != NULL)
+		clean_pages_drop_digests(&i->pages->clean_pages, offset, len);
+}
+
 void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res)
 {
 	struct pages *p = i->pages;
@@ -355,6 +363,10 @@ void pages_end(struct mount *m, struct inode *i)
 	clean_pages_free(&i->pages->clean_pages);
 	free(i->pages);
 	i->pages = NULL;
+	if (m->pages.all == NULL) {
+		free(m->pages.clean_copies);
+		m->pages.clean_copies = NULL;
+	}
 }
 
 void pages_start(struct mount *m)

@@ -54,6 +54,9 @@ void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t s
 /* Call this if the kernel may have pages of an unknown version. A write(2) without direct I/O fills
  * pages without a READ. */
 void pages_note_unknown(struct mount *m, struct inode *i);
+/* Call this before a change that the kernel also makes in its own pages. With `len` 0, it concerns the page that
+ * `offset` divides, if any. `i` may be NULL. */
+void pages_note_edited(struct inode *i, uint64_t offset, size_t len);
 /* Call this when the kernel has written pages back. `res` is the result of the WRITE with FS_F_MAPPED. */
 void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res);
 /* After a handover: record the pages that the kernel got from the previous raftfs process. Call this

@@ -18,6 +18,9 @@
 #define GROUPS_MAX (FS_WRITE_BYTES_MAX / FS_GROUP_SIZE)
 
 struct write_back {
+	struct fs_op write; /* write_next() sets its offset and its data */
+	struct buf dirty;   /* the kernel's pages */
+	bool has_conflict; /* the changes of one of these pages are lost; see clean_pages_recover() */
 	struct buf groups;
 	/* The part of `groups` that is not written yet, as indexes of groups. `end` is excluded. */
 	size_t next, end;
@@ -30,7 +33,8 @@ static bool is_unchanged(const struct write_back *w, size_t group)
 
 /* The kernel reports a failed write-back at most once, and often to a call that ignores it. It also drops the page. So
  * each open file through which the page can have been mapped keeps the error. */
-static void fail_write_back(fuse_req_t req, const struct request_args *a, int errnum)
+static void report_failure(fuse_req_t req, const struct request_args *a, int errnum,
+                           const char *why)
 {
 	static struct log_limit limit;
 	const struct mount *m = mount_of(req);
@@ -49,10 +53,15 @@ static void fail_write_back(fuse_req_t req, const struct request_args *a, int er
 		log_error("cannot write back the mapped pages of \"%.*s\": %s; changes of the "
 		          "mapping may be lost, and "
 		          "fsync, msync and close of the file fail",
-		          (int)text.len, (const char *)text.data, strerror(errnum));
+		          (int)text.len, (const char *)text.data, why);
 	}
 	buf_free(&path);
 	buf_free(&text);
+}
+
+static void fail_write_back(fuse_req_t req, const struct request_args *a, int errnum)
+{
+	report_failure(req, a, errnum, strerror(errnum));
 	(void)fuse_reply_err(req, errnum);
 }
 
@@ -63,13 +72,16 @@ static void end_write_back(fuse_req_t req, const struct request_args *a, int err
 
 	rfs_check(errnum != 0 || w->next == w->end);
 	if (errnum == 0)
-		clean_pages_update(&p->clean_pages, a->offset, &w->groups);
+		clean_pages_update(&p->clean_pages, a->offset, &w->dirty);
+	if (errnum != 0)
+		fail_write_back(req, a, errnum);
+	else if (w->has_conflict)
+		(void)fuse_reply_err(req, EIO);
+	else
+		(void)fuse_reply_write(req, a->size);
+	buf_free(&w->dirty);
 	buf_free(&w->groups);
 	free(w);
-	if (errnum == 0)
-		(void)fuse_reply_write(req, a->size);
-	else
-		fail_write_back(req, a, errnum);
 }
 
 static void write_next(fuse_req_t req, struct request_args a)
@@ -110,26 +122,15 @@ static void whole_done(struct request *r, const struct fs_result *res)
 		(void)fuse_reply_write(request_take(r), r->args.size);
 }
 
-void write_back_start(fuse_req_t req, const struct request_args *whole)
+static void write_changes(fuse_req_t req, struct request_args a)
 {
 	const struct saved_request *resumed = mount_of(req)->resumed;
-	const struct pages *p = whole->file->inode->pages;
-	struct request_args a = *whole;
-	struct write_back *w;
+	struct write_back *w = a.ctx;
 
-	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
-	a.handles_errors = true;
-	if (p == NULL || client_protocol_version(mount_of(req)->client) < FEATURE_SHARED_PAGES) {
-		a.done = whole_done;
-		request_start(mount_of(req), req, &a);
-		return;
-	}
-	a.ctx = w = mem_zalloc(sizeof(*w));
-	a.offset = a.op.write.offset;
-	a.op.flags |= FS_F_MAPPED;
+	a.op = w->write;
 	a.done = part_done;
-	clean_pages_compare(&p->clean_pages, a.offset, a.op.write.data, a.op.write.data_len,
-	                    &w->groups);
+	clean_pages_compare(&a.file->inode->pages->clean_pages, a.offset, w->dirty.data,
+	                    w->dirty.len, &w->groups);
 	w->end = w->groups.len / FS_GROUP_SIZE;
 	while (w->end > 0 && is_unchanged(w, w->end - 1))
 		w->end--;
@@ -140,4 +141,66 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 	if (w->next > w->end)
 		w->next = w->end;
 	write_next(req, a);
+}
+
+static void stored_pages_done(struct request *r, const struct fs_result *res)
+{
+	struct request_args a = r->args;
+	struct write_back *w = a.ctx;
+	fuse_req_t req = request_take(r);
+
+	if (res->err != 0) {
+		end_write_back(req, &a, reply_errno_ino(res->err, true));
+		return;
+	}
+	w->has_conflict = !clean_pages_recover(&r->inode->pages->clean_pages, a.offset, &w->dirty,
+	                                       res->data, res->data_len);
+	/* Report this now, because a handover during the write of the other pages would forget it. */
+	if (w->has_conflict)
+		report_failure(
+		        req, &a, EIO,
+		        "another host has written to the same page, and the mappings on this "
+		        "host are too large to merge the changes");
+	a.skips_cache = a.needs_leader = a.awaits_quorum = false;
+	write_changes(req, a);
+}
+
+/* The read must show this mount's earlier write-backs, and waits through an outage as the write would. */
+static void read_stored_pages(fuse_req_t req, struct request_args a)
+{
+	const uint64_t n_pages = (a.size + CLEAN_PAGE_BYTES - 1) / CLEAN_PAGE_BYTES;
+
+	a.op = (struct fs_op){.kind = FS_OP_READ,
+	                      .ino = a.ino,
+	                      .range = {.offset = a.offset, .size = n_pages * CLEAN_PAGE_BYTES}};
+	a.skips_cache = a.needs_leader = a.awaits_quorum = true;
+	a.done = stored_pages_done;
+	request_start(mount_of(req), req, &a);
+}
+
+void write_back_start(fuse_req_t req, const struct request_args *whole)
+{
+	const struct mount *m = mount_of(req);
+	const bool was_writing = m->resumed != NULL && m->resumed->op_kind == FS_OP_WRITE;
+	const struct pages *p = whole->file->inode->pages;
+	struct request_args a = *whole;
+	struct write_back *w;
+
+	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
+	a.handles_errors = true;
+	if (p == NULL || client_protocol_version(m->client) < FEATURE_SHARED_PAGES) {
+		a.done = whole_done;
+		request_start(mount_of(req), req, &a);
+		return;
+	}
+	a.ctx = w = mem_zalloc(sizeof(*w));
+	a.offset = a.op.write.offset;
+	buf_put(&w->dirty, a.op.write.data, a.op.write.data_len);
+	w->write = a.op;
+	w->write.flags |= FS_F_MAPPED;
+	if (!was_writing && !m->closing &&
+	    clean_pages_need_recovery(&p->clean_pages, a.offset, a.size))
+		read_stored_pages(req, a);
+	else
+		write_changes(req, a);
 }

@@ -187,10 +187,10 @@ static const struct field optimistic_lock_list[] = {
 };
 #undef STRUCT
 
-#define STRUCT pages
+#define STRUCT saved_pages
 static const struct field pages_list[] = {
-        [1] = FIELD(version),     [2] = FIELD(is_writable), [3] = FIELD(was_read),
-        [4] = FIELD(must_remove), [5] = FIELD(revoked_ms),
+        [1] = FIELD(pages.version),     [2] = FIELD(pages.is_writable), [3] = FIELD(pages.was_read),
+        [4] = FIELD(pages.must_remove), [5] = FIELD(pages.revoked_ms),  [6] = FIELD_STR(digests),
 };
 #undef STRUCT
 
@@ -213,7 +213,7 @@ static const struct fields by_kind[] = {
         [RECORD_FILE_TEXT] = BYTES_FIELDS,
         [RECORD_FILE_READING] = BYTES_FIELDS,
         [RECORD_LOCK] = FIELDS(lock_list, struct saved_lock),
-        [RECORD_PAGES] = FIELDS(pages_list, struct pages),
+        [RECORD_PAGES] = FIELDS(pages_list, struct saved_pages),
         [RECORD_CLEAN_PAGE] = BYTES_FIELDS,
         [RECORD_REQUESTS] = BYTES_FIELDS,
         [RECORD_CLIENT] = BYTES_FIELDS,

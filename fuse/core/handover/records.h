@@ -34,7 +34,7 @@ enum record_kind {
 	RECORD_FILE_TEXT = 14,    /* bytes */
 	RECORD_FILE_READING = 15, /* bytes */
 	RECORD_LOCK = 16,         /* struct saved_lock */
-	RECORD_PAGES = 17,        /* struct pages */
+	RECORD_PAGES = 17,        /* struct saved_pages */
 	/* The bytes of a page as the kernel received it (clean_pages.h). `number` is the page's offset in the file. */
 	RECORD_CLEAN_PAGE = 18,
 	/* The bytes of the list of unanswered requests (resume.h). */
@@ -64,6 +64,11 @@ struct saved_bytes {
 struct saved_kernel_inode {
 	struct kernel_inode k;
 	struct fs_attr dir; /* zeros, unless the inode is a directory */
+};
+
+struct saved_pages {
+	struct pages pages;
+	struct fs_str digests; /* the output of clean_pages_save_digests() */
 };
 
 struct saved_lock {

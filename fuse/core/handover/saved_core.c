@@ -74,10 +74,26 @@ static void save_files(const struct file *list, struct buf *out)
 	}
 }
 
+static void save_pages(const struct mount *m, const struct pages *p, struct buf *out)
+{
+	struct saved_pages s = {.pages = *p};
+	struct buf digests = {0};
+
+	s.pages.must_remove = p->must_remove || m->pages.removing == p->inode->ino;
+	clean_pages_save_digests(&p->clean_pages, &digests);
+	s.digests = fs_str_of_buf(&digests);
+	put_record(out, RECORD_PAGES, &s);
+	buf_free(&digests);
+	for (const struct clean_page *t = p->clean_pages.by_offset; t != NULL; t = t->hh.next)
+		if (t->bytes != NULL)
+			put_record(out, RECORD_CLEAN_PAGE,
+			           &(struct saved_bytes){t->bytes, CLEAN_PAGE_BYTES,
+			                                 .number = t->offset});
+}
+
 static void save_inode(const struct mount *m, const struct inode *i, struct buf *out)
 {
 	const struct held_lock *l;
-	struct pages pages;
 
 	put_record(out, RECORD_INODE, i);
 	save_files(i->files, out);
@@ -89,14 +105,8 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 		put_record(out, RECORD_OPTIMISTIC_LOCK,
 		           &(struct saved_optimistic_lock){*o, o->file->handle,
 		                                           fs_str_of_buf(&o->copy)});
-	if (i->pages == NULL)
-		return;
-	pages = *i->pages;
-	pages.must_remove = pages.must_remove || m->pages.removing == i->ino;
-	put_record(out, RECORD_PAGES, &pages);
-	for (const struct clean_page *t = pages.clean_pages.by_offset; t != NULL; t = t->hh.next)
-		put_record(out, RECORD_CLEAN_PAGE,
-		           &(struct saved_bytes){t->bytes, CLEAN_PAGE_BYTES, .number = t->offset});
+	if (i->pages != NULL)
+		save_pages(m, i->pages, out);
 }
 
 void saved_core_write(const struct mount *m, struct buf *out)
@@ -162,7 +172,7 @@ union record {
 	struct file file;
 	struct saved_lock lock;
 	struct saved_optimistic_lock optimistic_lock;
-	struct pages pages;
+	struct saved_pages pages;
 };
 
 static bool load_root_acl(struct mount *m, const struct saved_bytes *s)
@@ -263,11 +273,13 @@ static bool load_optimistic_lock(struct loader *l, struct saved_optimistic_lock 
 	return true;
 }
 
-static bool load_pages(struct loader *l, const struct pages *saved)
+static bool load_pages(struct loader *l, const struct saved_pages *s)
 {
 	if (l->inode == NULL || l->inode->files == NULL)
 		return false;
-	pages_restore(l->mount, l->inode, saved);
+	pages_restore(l->mount, l->inode, &s->pages);
+	clean_pages_load_digests(&l->inode->pages->clean_pages,
+	                         reader_of(s->digests.p, s->digests.len));
 	return true;
 }
 

@@ -345,13 +345,18 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 /* ---- write ---- */
 
+/* The kernel names a lock owner only in the requests of direct I/O. */
+static bool is_through_pages(const struct mount *m, const struct request_args *a)
+{
+	return m->kernel_refuses_mappings && a->lock_owner == 0;
+}
+
 static void write_done(struct request *r, const struct fs_result *res)
 {
 	if (r->args.op.write.offset + r->args.size > r->inode->kernel_size)
 		r->inode->kernel_size = r->args.op.write.offset + r->args.size;
 	(void)res;
-	/* The kernel names a lock owner only in the requests of direct I/O. */
-	if (r->mount->kernel_refuses_mappings && r->args.lock_owner == 0)
+	if (is_through_pages(r->mount, &r->args))
 		pages_note_unknown(r->mount, r->inode);
 	(void)fuse_reply_write(request_take(r), r->args.size);
 }
@@ -379,6 +384,8 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 	a.file = file_with_inode(req, fi, EACCES);
 	if (a.file == NULL)
 		return;
+	if (fi->writepage == 0 && is_through_pages(mount_of(req), &a))
+		pages_note_edited(a.file->inode, (uint64_t)off, size);
 	if (size > FS_WRITE_BYTES_MAX) /* never: the kernel knows this limit (max_write) */
 		(void)fuse_reply_err(req, EIO);
 	else if (fi->writepage != 0)

@@ -340,6 +340,8 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	}
 	if (fi != NULL && (a.file = file_of(req, fi)) == NULL)
 		return;
+	if ((to_set & FUSE_SET_ATTR_SIZE) != 0)
+		pages_note_edited(inode_find(&mount_of(req)->inodes, ino), (uint64_t)attr->st_size, 0);
 	rc = reply_setattr_op(&a.op, attr, to_set);
 	if (rc == 0 && is_redundant(mount_of(req), a.op))
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = ino};

@@ -58,6 +58,10 @@ void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t 
 	a.file = file_with_inode(req, fi, EACCES);
 	if (a.file == NULL)
 		return;
+	if ((mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) != 0) {
+		pages_note_edited(a.file->inode, (uint64_t)offset, 0);
+		pages_note_edited(a.file->inode, (uint64_t)offset + (uint64_t)length, 0);
+	}
 	if (!convert_falloc_mode(mode, &a.op.range.how))
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 	else

@@ -247,7 +247,7 @@ struct mount_pages {
 	struct pages *all;
 	uint64_t removing;      /* the inode whose pages the shell removes now; 0: none */
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
-	uint64_t clean_bytes;
+	struct clean_copies *clean_copies; /* NULL while `all` is empty */
 	/* When the leader revoked all objects; 0: the change that needed this has been applied. */
 	uint64_t all_revoked_ms;
 	struct client_req *probe; /* the request that finds this out; NULL: none is unanswered */
