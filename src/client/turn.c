@@ -110,6 +110,7 @@ static void take_status(struct client *c, struct link *l, const struct wire_stat
 		 * requests. */
 		client_schedule(&c->core);
 	leader_take_status(&c->leader, l, st);
+	nearest_take_status(&c->nearest, l);
 	if (!had_reports)
 		presence_report_to(&c->presence, l);
 	surveys_take_status(&c->surveys, l, st);

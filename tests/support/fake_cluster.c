@@ -268,6 +268,8 @@ static void take_status(struct fake_conn *c, const struct wire_status_request *q
 	st->is_disk_slow = n->slow_sync_us != 0;
 	st->term = f->term;
 	st->leader_id = n->believes != 0 ? n->believes : f->leader;
+	if (n->is_cut_off)
+		st->leader_id = 0;
 	if (st->leader_id != 0)
 		address_of(fake_node(f, st->leader_id), st->leader_address,
 		           sizeof(st->leader_address));

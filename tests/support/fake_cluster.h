@@ -51,6 +51,7 @@ struct fake_node {
 	uint64_t slow_sync_us; /* not 0: its status says that its disk is this slow */
 	/* id of the node that this node names as the leader; 0: it names the real leader */
 	uint64_t believes;
+	bool is_cut_off; /* its status names no leader */
 
 	/* index of the oldest change that the node can report to watches; 0: it can report all */
 	uint64_t events_from;

@@ -41,6 +41,25 @@ START_TEST(test_local_reads_leave_a_node_that_never_catches_up)
 }
 END_TEST
 
+static size_t count_reads(void)
+{
+	return seen(1, FS_OP_GET) + seen(2, FS_OP_GET) + seen(3, FS_OP_GET);
+}
+
+START_TEST(test_local_reads_leave_a_node_that_has_lost_the_leader)
+{
+	const uint64_t nearest = find_nearest();
+
+	fake_node(f, nearest)->is_cut_off = true;
+	fake_elect(f, nearest % 3 + 1);
+	for (unsigned i = 0; count_reads() == seen(nearest, FS_OP_GET); i++) {
+		ck_assert_msg(i < 150, "the reads stay with the node that is cut off");
+		get_and_wait();
+		RUN_UNTIL(elapsed_ms() >= 50);
+	}
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("client, the nearest node");
@@ -48,5 +67,6 @@ int main(void)
 
 	tcase_add_test(t, test_local_reads_leave_a_node_that_lags_because_its_disk_is_slow);
 	tcase_add_test(t, test_local_reads_leave_a_node_that_never_catches_up);
+	tcase_add_test(t, test_local_reads_leave_a_node_that_has_lost_the_leader);
 	return run_suite(s);
 }

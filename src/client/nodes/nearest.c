@@ -1,12 +1,19 @@
-/* Chooses the node that answers reads with read=local, and chooses another one when that node is silent or its disk is
- * slow. */
+/* Chooses the node that answers reads with read=local, and chooses another one when that node is silent, lags, or has
+ * lost the leader. */
 #include "nearest.h"
+
+#include "../../base/log.h"
 
 /* The shortest pause between two status requests to a node that seems slow. */
 #define ASK_AGAIN_MS 1000u
-/* Stop using a node that is missing the client's changes for this long. It may be cut off from the leader, or removed
- * from the cluster. */
+/* Stop using a node that is missing the client's changes, or knows no leader, for this long. It may be cut off from the
+ * leader, or removed from the cluster. */
 #define LAG_MS_MAX 1000u
+/* A node that is cut off keeps answering, and only its status shows that. While the node answers reads, the client asks
+ * for its status this often. */
+#define CHECK_MS 2000u
+/* An election takes less time. */
+#define WARN_AFTER_MS 5000u
 /* A node that has failed local reads may still answer status requests fastest, so it ranks last for this long. */
 #define AVOID_MS 5000u
 /* For AHEAD_MS after a commit, local reads go to the node that has reported the commit, because the nearest node may
@@ -35,19 +42,29 @@ static bool is_better(const struct nearest *n, const struct link *l, const struc
 	return delay_us_of(l) < delay_us_of(other);
 }
 
+static bool can_answer(const struct link *l)
+{
+	return l->usable && !l->refuses_reads && l->round_trip_us != 0;
+}
+
+static void set_nearest(struct nearest *n, struct link *l)
+{
+	n->link = l;
+	n->lags_since_ms = n->unled_since_ms = 0;
+	n->has_warned = false;
+}
+
 struct link *nearest_choose(struct nearest *n)
 {
 	if (n->ahead != NULL && client_now(n->core) < n->ahead_until_ms)
 		return n->ahead;
 	if (n->link != NULL)
 		return n->link;
-	n->lags_since_ms = 0;
 	for (size_t i = 0; i < n->links->n; i++) {
 		struct link *l = n->links->nodes[i];
 
-		if (l->usable && !l->refuses_reads && l->round_trip_us != 0 &&
-		    (n->link == NULL || is_better(n, l, n->link)))
-			n->link = l;
+		if (can_answer(l) && (n->link == NULL || is_better(n, l, n->link)))
+			set_nearest(n, l);
 	}
 	return n->link;
 }
@@ -74,6 +91,8 @@ void nearest_note_index(struct nearest *n, struct link *l, const struct client_r
 {
 	if (l == n->link && index != 0 && index >= n->index_seen)
 		n->lags_since_ms = 0;
+	if (l == n->link && client_now(n->core) - l->last_asked_ms >= CHECK_MS)
+		link_ask(l);
 	if (index <= n->index_seen)
 		return;
 	n->index_seen = index;
@@ -92,6 +111,57 @@ void nearest_note_index(struct nearest *n, struct link *l, const struct client_r
 	n->ahead_until_ms = client_now(n->core) + AHEAD_MS;
 }
 
+/* Returns the best node that knows a leader, or NULL. */
+static struct link *find_led_node(const struct nearest *n)
+{
+	const uint64_t now_ms = client_now(n->core);
+	struct link *best = NULL;
+
+	for (size_t i = 0; i < n->links->n; i++) {
+		struct link *l = n->links->nodes[i];
+
+		if (can_answer(l) && l->leader_id != 0 && link_silent_at(l) > now_ms &&
+		    l->avoided_until_ms <= now_ms && (best == NULL || is_better(n, l, best)))
+			best = l;
+	}
+	return best;
+}
+
+void nearest_take_status(struct nearest *n, struct link *l)
+{
+	const uint64_t now_ms = client_now(n->core);
+	struct link *led;
+
+	if (l != n->link)
+		return;
+	if (l->leader_id != 0) {
+		n->unled_since_ms = 0;
+		n->has_warned = false;
+		return;
+	}
+	if (n->unled_since_ms == 0)
+		n->unled_since_ms = now_ms;
+	led = now_ms - n->unled_since_ms >= LAG_MS_MAX ? find_led_node(n) : NULL;
+	client_schedule(n->core);
+	if (led != NULL) {
+		log_warn("node %llu has lost the leader, or was removed: reading from node %llu "
+		         "instead",
+		         (unsigned long long)l->id, (unsigned long long)led->id);
+		take_back_reads(n, l);
+		set_nearest(n, led);
+		return;
+	}
+	if (!n->has_warned && now_ms - n->unled_since_ms >= WARN_AFTER_MS) {
+		log_warn("node %llu has lost the leader, or was removed, and no other node is "
+		         "current: "
+		         "reads return old data. Run 'raftctl doctor'",
+		         (unsigned long long)l->id);
+		n->has_warned = true;
+	}
+	for (size_t i = 0; i < n->links->n; i++)
+		ask_again(n, n->links->nodes[i]);
+}
+
 void nearest_link_lost(struct nearest *n, const struct link *l)
 {
 	if (n->link == l)
@@ -106,9 +176,18 @@ static uint64_t silent_at_ms(const struct link *l)
 	                                  : CLIENT_NEVER;
 }
 
+/* Returns when to ask the nearest node again whether it has found a leader. */
+static uint64_t ask_at_ms(const struct nearest *n)
+{
+	if (n->link == NULL || n->unled_since_ms == 0 || !n->link->up ||
+	    n->link->asked_ms != CLIENT_NEVER)
+		return CLIENT_NEVER;
+	return n->link->last_asked_ms + ASK_AGAIN_MS;
+}
+
 uint64_t nearest_due(const struct nearest *n)
 {
-	return min_u64(silent_at_ms(n->link), silent_at_ms(n->ahead));
+	return min_u64(ask_at_ms(n), min_u64(silent_at_ms(n->link), silent_at_ms(n->ahead)));
 }
 
 void nearest_leave(struct nearest *n)
@@ -140,6 +219,8 @@ void nearest_work(struct nearest *n)
 {
 	const uint64_t now_ms = client_now(n->core);
 
+	if (ask_at_ms(n) <= now_ms)
+		link_ask(n->link);
 	if (silent_at_ms(n->link) <= now_ms) {
 		take_back_reads(n, n->link);
 		nearest_leave(n);

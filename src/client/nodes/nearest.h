@@ -12,6 +12,8 @@ struct nearest {
 	uint64_t index_seen; /* highest applied index in any reply; local reads must not be older */
 	/* Since when `link` has been refusing reads because it is behind `index_seen`; 0: it is not refusing them. */
 	uint64_t lags_since_ms;
+	uint64_t unled_since_ms; /* since when `link` has reported no leader; 0: it knows one */
+	bool has_warned;         /* about that */
 	/* The node that reported the latest commit to the client, or NULL. The nearest node learns of that commit a
 	 * little later, so local reads go to `ahead` until `ahead_until_ms`. */
 	struct link *ahead;
@@ -26,6 +28,9 @@ struct link *nearest_choose(struct nearest *n);
 /* Record that node `l` has answered `r` from its state at log index `index`. Later local reads must not be older. */
 void nearest_note_index(struct nearest *n, struct link *l, const struct client_req *r,
                         uint64_t index);
+/* Call this after link_take_status(). If the nearest node has no leader and another node has one, local reads move to
+ * that node. */
+void nearest_take_status(struct nearest *n, struct link *l);
 void nearest_link_lost(struct nearest *n, const struct link *l);
 /* Stop sending local reads to the nearest node. That node can be chosen again once it has replied to a status request,
  * but other nodes are preferred for a while. */

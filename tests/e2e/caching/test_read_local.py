@@ -353,3 +353,21 @@ def test_no_call_fails_while_another_mount_replaces_the_parts_of_its_path(env, s
         equal(results, {"ok"}, "the results of the calls")
     finally:
         mount.stop()
+
+
+@limit(60)
+def test_a_mount_that_only_reads_leaves_a_node_that_was_removed_in_its_absence(env):
+    with env.cluster(3) as cluster:
+        cluster.ctl("set", "file", "old")
+        cluster.wait_agreed()
+        mount = cluster.mount("local", "read=local")
+        wait_for((mount / "file").exists, 10, "the file")
+        cluster.kill(2, 3)
+        equal((mount / "file").read_text(), "old", "what node 1 has")
+        wait_for(lambda: (mount / "file").read_text() and "reads return old data" in mount.proc.said(), 15, "a warning", every=0.1)
+        cluster.pause(1)
+        cluster.start(2, 3)
+        cluster.ctl("--endpoint", cluster.address(2), "member", "remove", "1", alone=True)
+        cluster.ctl("--endpoint", cluster.address(2), "set", "file", "new", alone=True)
+        cluster.resume(1)
+        wait_for(lambda: (mount / "file").read_text() == "new", 10, "a current read", every=0.1)
