@@ -37,7 +37,7 @@ static void send_probe(void *node, raft_id id, enum link_probe kind)
 
 static void close_stuck_conn(void *node, raft_id id)
 {
-	net_conn_give_up(conn_to(node, id));
+	net_conn_give_up(peer_by_id(node, id)->net);
 }
 
 static void report_progress(void *node, void *link)

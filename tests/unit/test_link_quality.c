@@ -106,6 +106,21 @@ START_TEST(test_a_dead_host_gets_no_slack)
 }
 END_TEST
 
+START_TEST(test_a_blocked_handshake_ends_however_slow_its_first_packet_was)
+{
+	for (unsigned i = 0; i < 2; i++) {
+		connect_to(0);
+		facts.round_trip_ms = 1300;
+		facts.is_retransmitting = true;
+		(void)pass_time(4500, 0);
+		ck_assert(!quality_is_handshake_stuck(&quality));
+		(void)pass_time(QUALITY_SAMPLE_MS, 0);
+		ck_assert(quality_is_handshake_stuck(&quality));
+	}
+	ck_assert_uint_eq(pass_time(0, 0).fault, WIRE_LINK_DROPS_LARGE);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("link_quality");
@@ -120,6 +135,7 @@ int main(void)
 	tcase_add_test(t, test_packets_lost_in_an_outage_are_no_sign_of_a_small_mtu);
 	tcase_add_test(t, test_a_fault_is_remembered_for_a_quarter_of_an_hour);
 	tcase_add_test(t, test_a_dead_host_gets_no_slack);
+	tcase_add_test(t, test_a_blocked_handshake_ends_however_slow_its_first_packet_was);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);

@@ -220,6 +220,8 @@ static void watch_link(struct peer_links *pl, struct peer_link *l)
 	                      shared_slack_ms(pl, l->id) / HEARTBEAT_SLACK_PART);
 	if (core_version_of(pl->core, l->id) == 0) {
 		l->probe_ms = now_ms + PROBE_MS;
+		if (quality_is_handshake_stuck(&l->quality))
+			sh->links->reconnect(sh->ctx, l->id);
 	} else if (quality_is_stuck(&l->quality)) {
 		sh->links->reconnect(sh->ctx, l->id);
 	} else if (now_ms >= l->probe_ms) {

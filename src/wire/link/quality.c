@@ -82,6 +82,7 @@ static bool is_link_down(const struct quality *q)
 static void look_for_hung_connections(struct quality *q)
 {
 	const struct link_facts *f = &q->facts;
+	uint64_t hung_ms;
 
 	if (f->is_proven) {
 		q->has_missed_packets = f->is_retransmitting;
@@ -95,9 +96,10 @@ static void look_for_hung_connections(struct quality *q)
 	q->has_missed_packets |= f->is_retransmitting || f->has_had_gap;
 	if (q->unproven_ms == 0)
 		q->unproven_ms = q->sampled_ms;
-	q->has_hung = q->has_missed_packets &&
-	              has_lasted(q, q->unproven_ms,
-	                         HUNG_MS + 2 * quality_slack_of_distance_ms(f->round_trip_ms));
+	hung_ms = HUNG_MS + 2 * quality_slack_of_distance_ms(f->round_trip_ms);
+	q->has_hung =
+	        q->has_missed_packets && (has_lasted(q, q->unproven_ms, hung_ms) ||
+	                                  (f->is_retransmitting && quality_is_handshake_stuck(q)));
 	if (q->has_hung && ++q->n_hung >= HUNG_MIN && !has_fault(q, WIRE_LINK_LOSES))
 		note_fault(q, WIRE_LINK_DROPS_LARGE, 0,
 		           HUNG_PRESENT_MS + QUALITY_SLACKS * quality_slack_ms(q));
@@ -295,6 +297,12 @@ bool quality_is_stuck(const struct quality *q)
 	return q->facts.is_accepted &&
 	       has_lasted(q, q->blocked_ms,
 	                  STUCK_MS + slacks * min_u64(quality_slack_ms(q), STUCK_SLACK_MS_MAX));
+}
+
+bool quality_is_handshake_stuck(const struct quality *q)
+{
+	return quality_is_stuck(q) &&
+	       has_lasted(q, max_u64(q->blocked_ms, q->dialed_ms), STUCK_MS + STUCK_SLACK_MS_MAX);
 }
 
 bool quality_is_unreliable(const struct quality *q)
