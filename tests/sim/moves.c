@@ -337,6 +337,20 @@ static void move_all(struct sim *s, const struct sim_node *contact)
 	}
 }
 
+/* A running `raftctl move` has its new port, although its node may not listen there yet. */
+static bool is_port_free(struct sim *s, uint16_t port)
+{
+	if (moves_find_node(s, port) != NULL)
+		return false;
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
+		if (s->moves->commands[i].is_running && s->moves->commands[i].port == port) {
+			sim_trace(s, "node %u: has reserved port %u", i + 1, port);
+			return false;
+		}
+	}
+	return true;
+}
+
 static void move_some(struct sim *s)
 {
 	struct sim_moves *ms = s->moves;
@@ -348,7 +362,7 @@ static void move_some(struct sim *s)
 	} else if (has_raftctl_move(v) && rng_permille(&ms->rng, 500)) {
 		start_command(v, ++ms->last_port);
 	} else {
-		move_node(v, moves_find_node(s, port) == NULL ? port : ++ms->last_port);
+		move_node(v, is_port_free(s, port) ? port : ++ms->last_port);
 		moves_update_file(v);
 	}
 	tell_clients(s);

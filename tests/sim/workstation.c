@@ -209,8 +209,14 @@ static void allow_last_script(struct workstation *w)
 {
 	propose_at_leaders(w->host->sim,
 	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), 0}});
-	if (EXCUSED(TIMEOUT_IS_SHORTER_THAN_CALL))
-		w->kernel.options.timeout_ms = w->kernel.options.outage_ms = TIMEOUT_MS_MAX;
+	if (!EXCUSED(TIMEOUT_IS_SHORTER_THAN_CALL))
+		return;
+	/* Shorten no limit, because a call that is waiting is judged by the limit with which it began. */
+	w->kernel.options.timeout_ms = TIMEOUT_MS_MAX;
+	if (w->kernel.options.outage_ms < TIMEOUT_MS_MAX)
+		w->kernel.options.outage_ms = TIMEOUT_MS_MAX;
+	else if (w->kernel.options.outage_ms > TIMEOUT_MS_MAX)
+		sim_trace(w->host->sim, "%s: keeps its longer limit for outages", w->host->name);
 }
 
 static void tick(void *ctx)
