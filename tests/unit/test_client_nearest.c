@@ -41,22 +41,26 @@ START_TEST(test_local_reads_leave_a_node_that_never_catches_up)
 }
 END_TEST
 
-static size_t count_reads(void)
+/* Starts the next read when the last one has ended. */
+static bool has_read_elsewhere(uint64_t node, struct got *got)
 {
-	return seen(1, FS_OP_GET) + seen(2, FS_OP_GET) + seen(3, FS_OP_GET);
+	if (got->calls == 0)
+		return false;
+	if (seen(node % 3 + 1, FS_OP_GET) + seen((node + 1) % 3 + 1, FS_OP_GET) > 0)
+		return true;
+	uv_sleep(20);
+	(void)get(got, LONG_MS);
+	return false;
 }
 
 START_TEST(test_local_reads_leave_a_node_that_has_lost_the_leader)
 {
 	const uint64_t nearest = find_nearest();
+	struct got got = {.calls = 1};
 
 	fake_node(f, nearest)->is_cut_off = true;
 	fake_elect(f, nearest % 3 + 1);
-	for (unsigned i = 0; count_reads() == seen(nearest, FS_OP_GET); i++) {
-		ck_assert_msg(i < 150, "the reads stay with the node that is cut off");
-		get_and_wait();
-		RUN_UNTIL(elapsed_ms() >= 50);
-	}
+	RUN_UNTIL(has_read_elsewhere(nearest, &got));
 }
 END_TEST
 
