@@ -157,15 +157,6 @@ static raft_index cut_power_during_writes(struct sim_node *v)
 	return last;
 }
 
-/* Whether a firewall has dropped the open connections of a node. */
-static bool has_dropped_connections(const struct sim *s)
-{
-	for (unsigned at = 0; s->lines != NULL && at < s->plan.nodes; at++)
-		if (s->lines->at[at].dropped_pipes != 0)
-			return true;
-	return false;
-}
-
 static void await_commit(struct sim *s, raft_index after, const char *what)
 {
 	/* A line that was poor just now lengthens the election timeouts. */
@@ -175,9 +166,7 @@ static void await_commit(struct sim *s, raft_index after, const char *what)
 	const uint64_t deadline_us = s->now_us + FAILOVER_US + slack_us;
 
 	for (; s->watch->n_committed <= after; write_and_wait(s, 50000))
-		if (s->now_us > deadline_us &&
-		    !(s->now_us <= deadline_us + LINE_UNACKED_US && has_dropped_connections(s) &&
-		      EXCUSED(DROPPED_CONNECTIONS_DELAY_FAILOVER)))
+		if (s->now_us > deadline_us)
 			sim_fail(s, "no leader commits after %s", what);
 }
 
