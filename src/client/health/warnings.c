@@ -103,10 +103,12 @@ const char *warnings_of_two_voters(const struct survey *s, raft_id without)
 {
 	const struct wire_status *st = view_members(s);
 	unsigned voters = 0, joining = 0;
+	bool has_roster = false;
 
 	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
 		const struct wire_member *m = &st->members[i];
 
+		has_roster |= m->name[0] != '\0';
 		if (m->id == without)
 			continue;
 		if (m->is_witness && !m->learner)
@@ -124,6 +126,9 @@ const char *warnings_of_two_voters(const struct survey *s, raft_id without)
 	if (splits_awaits_voter(splits_of_survey(s)))
 		return "the cluster has two voters, so it stops if either one fails, until a third "
 		       "one has rejoined";
+	if (!has_roster) /* tokens need one */
+		return "the cluster has two voters, so it stops if either one fails. Add a third "
+		       "host";
 	return "the cluster has two voters, so it stops if either one fails. Add a third host; a "
 	       "small one is enough, and as a witness it stores no data: raftctl token create "
 	       "--role witness";

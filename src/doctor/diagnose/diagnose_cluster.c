@@ -80,6 +80,21 @@ static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 	advise_rejoining(d);
 }
 
+/* In a cluster that was set up by hand, a node that rejects this host most likely has another cluster file. */
+static bool has_other_cluster_file(const struct diagnosis *d, const struct survey_node *n)
+{
+	return !facts_is_managed(d->facts) && !n->reachable && n->err.code == RFS_EIDENTITY &&
+	       d->facts->answers_instead[n - d->survey->nodes] == 0;
+}
+
+static void advise_comparing_cluster_files(struct diagnosis *d, const struct survey_node *n)
+{
+	report_task(d->report, STEP_EXAMINE,
+	            "compare this host's cluster file with that of the node at %s: the name of the "
+	            "cluster, the ids and addresses of the nodes, and the certificates",
+	            n->address);
+}
+
 /* Whether `n` is on another host, and accepts connections but does not respond. */
 static bool does_other_stall(const struct diagnosis *d, const struct survey_node *n)
 {
@@ -119,6 +134,8 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	else
 		report_add(r, FINDING_PROBLEM, "this host cannot reach a node: %s", n->err.msg);
 	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
+		if (has_other_cluster_file(d, n))
+			advise_comparing_cluster_files(d, n);
 		report_elsewhere(r, STEP_EXAMINE, SHELL_LITERAL("journalctl -t raftd -n 30"),
 		                 "on %s", n->at.host);
 		report_remark(r, "shows why the node rejects this host");
@@ -427,14 +444,16 @@ static void advise_asking_all_hosts(struct diagnosis *d)
 static void report_missing_majority(struct diagnosis *d, struct buf *text)
 {
 	const struct facts *f = d->facts;
-	const struct survey_node *missing[SURVEY_NODES_MAX];
-	size_t n_missing = 0;
+	const struct survey_node *missing[SURVEY_NODES_MAX], *rejecting = NULL;
+	size_t n_missing = 0, n_rejecting = 0;
 	bool has_unreachable = false, may_have_moved = false;
 
 	for (size_t i = 0; i < d->n_sorted; i++) {
 		if (has_data(d->sorted[i]) || is_removed(d->sorted[i]))
 			continue;
 		missing[n_missing++] = d->sorted[i];
+		if (has_other_cluster_file(d, d->sorted[i]) && n_rejecting++ == 0)
+			rejecting = d->sorted[i];
 		has_unreachable |= !d->sorted[i]->reachable;
 		may_have_moved |=
 		        !d->sorted[i]->reachable && d->sorted[i]->err.code != -ECONNREFUSED;
@@ -442,6 +461,13 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 		           d->sorted[i]->reachable ? "no data" : d->sorted[i]->err.msg);
 	}
 	report_add(d->report, FINDING_PROBLEM, "%.*s", (int)text->len, (const char *)text->data);
+	if (rejecting != NULL)
+		advise_comparing_cluster_files(d, rejecting);
+	/* All nodes run, so there is nothing to start, unblock or recover. */
+	if (rejecting != NULL && n_rejecting == d->n_sorted) {
+		d->explains_no_quorum = true;
+		return;
+	}
 	for (size_t i = 0; i < n_missing; i++)
 		advise_doctor_on(d, missing[i]);
 	if (n_missing == 0)

@@ -182,3 +182,12 @@ def test_the_states_of_systemd_units(env):
             with_units(unit_property).finds(f"problem services: .*raftd@1.service {finding}", f"problem services: .*raftfs@.* {finding}")
         with_units("NRestarts=7").finds("warning services: node 1 failed.* 7 -> journalctl")
         with_units("User=nobody").finds(f"problem services: .* -> .*chown -R {NOBODY} .*/nodes .*/tls", "skipped certificates")
+
+
+def test_advice_fits_a_cluster_file_that_was_written_by_hand(env):
+    with own_cluster(env, 2) as cluster:
+        Doctor(env, cluster.toml).finds("warning quorum: the cluster has two voters.*Add a third host -> raftctl member --help")
+        mistyped = env.dir / "mistyped.toml"
+        mistyped.write_text(re.sub(r'(?m)^name = "', 'name = "x', Path(cluster.toml).read_text()))
+        said = text_of(run([program("raftctl"), "--cluster", mistyped, "doctor"], env.dir, 60))
+        check("compare the cluster files" in said and not re.search("nft |is off|recover", said), f"wrong advice: {said}")
