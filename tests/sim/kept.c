@@ -128,7 +128,7 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a knows a difference from $b, not $b is connected to $a}"},
         /* A node that restarts below its difference notices that it is alone. */
-        {"restart_below_difference", 140,
+        {"restart_below_difference", 150,
          "plain,forge=1,clients=2,flush_entries=100,crash=4,fault_every_us=900000,"
          "run_us=8000000",
          "{$a knows a difference from $b};"
