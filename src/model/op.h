@@ -316,7 +316,9 @@ enum fs_op_flag {
 	FS_F_LOCK_WAIT = 1u << 9,
 	/* Change a file only if the client's session still has the lock of lock_owner with the
 	 * token lock_token (a byte-range lock if LOCK_BYTES is set). Otherwise -ESTALE. If
-	 * lock_token is 0, no lock is needed, but the client's session must be lock_session. */
+	 * lock_token is 0, no lock is needed, but the client's session must be lock_session.
+	 * A READ names its session in lock_session, and fails with RFS_EPRECONDITION. Releases up to
+	 * 1.2.0 ignore the flag there. */
 	FS_F_FENCED = 1u << 10,
 	/* PUT, DELETE, RENAME (for the new name): change the file only if it has the version
 	 * fs_op.version; 0: only if it does not exist. Otherwise RFS_EPRECONDITION, and the result

@@ -211,8 +211,7 @@ static void end_access(struct rangers_model *m, struct ranger_state *r, const st
 	struct ranger_cell *c = &r->cells[call->offset / CELL_BYTES];
 	const uint64_t value = call->result == CELL_BYTES ? get_le64(call->bytes) : 0;
 
-	if (call->kind == SYSCALL_READ && c->has_value && value != c->value &&
-	    !(has_lost_locks(m, r) && EXCUSED(LOST_SHARED_LOCK_SEES_CHANGES)))
+	if (call->kind == SYSCALL_READ && c->has_value && value != c->value)
 		sim_fail(m->sim, "ranger %d sees its locked cell change from %llx to %llx",
 		         number_of(m, r), ull(c->value), ull(value));
 	c->value = value;

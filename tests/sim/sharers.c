@@ -80,9 +80,8 @@ static void check_read(struct sharer *x, const struct syscall *call)
 {
 	struct sim *s = x->host->sim;
 
-	if (has_lost_real_lock(x) && EXCUSED(LOST_SHARED_LOCK_SEES_CHANGES))
-		return;
-	if (call->result == -ESTALE && s->sharers->lock_call == SYSCALL_FLOCK)
+	if (call->result == -ESTALE && s->sharers->lock_call == SYSCALL_FLOCK &&
+	    !has_lost_real_lock(x))
 		sim_fail(s, "a shared flock(2) lock has not kept its version of a small file");
 	if (call->result < 0)
 		return;

@@ -640,8 +640,8 @@ static void check_result(struct script_watch *sw, const struct process *p)
 
 	if (result == -EINTR && (may_be_interrupted(sw, p) || (waits && p->was_interrupted)))
 		return;
-	if (result == -ESTALE && p->call.kind != SYSCALL_READ && sw->lock.session != 0 &&
-	    !(is_lock && sw->lock.is_released) && may_have_lost_lock(sw))
+	if (result == -ESTALE && sw->lock.session != 0 && !(is_lock && sw->lock.is_released) &&
+	    may_have_lost_lock(sw))
 		return;
 	if (result == -ESTALE && p->call.kind == SYSCALL_OPEN && sw->file == FILE_OWNED &&
 	    EXCUSED(OWNED_FILE_VANISHES_TWICE))

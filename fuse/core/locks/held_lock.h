@@ -18,6 +18,8 @@ struct held_lock {
 	struct file *file; /* the open file through which the lock was last taken */
 	/* The fencing token that writes under this lock carry. It is 0 if the reply to the LOCK was lost. */
 	uint64_t token;
+	/* A log index at which the lock is known to have existed, or 0. Its holder may read the versions up to this one. */
+	uint64_t confirmed_index;
 	bool was_awaited; /* The program made a blocking lock request (FS_F_LOCK_WAIT). */
 	bool is_shared;   /* The owner has asked only for shared locks. */
 	/* The next three members are for the report that a program has lost this lock (lost_locks.c). */

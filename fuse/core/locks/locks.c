@@ -1,4 +1,4 @@
-/* Remembers the file locks that local processes hold, so that writes fail after their lock was
+/* Remembers the file locks that local processes hold, so that reads and writes fail after their lock was
  * lost. */
 #include "locks.h"
 
@@ -9,6 +9,7 @@
 #include "lost_locks.h"
 #include "../../../src/base/log.h"
 #include "../../../src/base/mem.h"
+#include "../../../src/base/minmax.h"
 
 /* For one change, search /proc for the holders of so many shared locks. */
 #define LOCKS_ASKED_MAX 16u
@@ -110,13 +111,15 @@ bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op)
 	return l != NULL && is_exclusive(i, l);
 }
 
-void locks_note_refused_token(const struct request *r)
+void locks_note_token_result(const struct request *r, const struct fs_result *res)
 {
 	struct held_lock *l =
 	        r->has_token ? held_lock_find(r->inode, r->token_owner, r->token_of_bytes) : NULL;
 
-	if (l != NULL)
+	if (l != NULL && res->err == -ESTALE)
 		lost_locks_note_break(r->mount, l);
+	else if (l != NULL && res->err == 0)
+		l->confirmed_index = max_u64(l->confirmed_index, res->index);
 }
 
 /* ---- tokens ---- */
@@ -448,6 +451,44 @@ void locks_lose_all(struct mount *m)
 		         "to the locked files fail (ESTALE) until the processes close or unlock "
 		         "them",
 		         n);
+}
+
+/* ---- reads under a lock ---- */
+
+static bool is_unconfirmed(const struct held_lock *l, uint64_t version)
+{
+	return l->token != 0 && version > max_u64(l->token, l->confirmed_index);
+}
+
+const struct held_lock *locks_find_unconfirmed(const struct request *r, uint64_t version)
+{
+	const struct held_lock *l = r->inode->locks;
+
+	while (l != NULL && !is_unconfirmed(l, version))
+		l = l->next;
+	if (l == NULL) /* finding the caller's lock may need /proc */
+		return NULL;
+	l = locks_find_of_reader(r);
+	return l != NULL && is_unconfirmed(l, version) && !is_being_converted(r->inode, l) ? l : NULL;
+}
+
+void held_lock_fence_read(const struct mount *m, const struct held_lock *l, struct fs_op *op)
+{
+	rfs_check(op->kind == FS_OP_READ && !l->lost);
+	op->flags = FS_F_FENCED | (l->bytes ? FS_F_LOCK_BYTES : 0u);
+	op->lock_owner = l->owner;
+	op->lock_token = l->token;
+	op->lock_session = client_session(m->client);
+}
+
+/* A saved copy knows no locks, so a stale answer proves nothing. */
+void locks_note_fenced_read(const struct request *r, uint64_t version)
+{
+	const struct fs_op *op = &r->args.op;
+	struct held_lock *l = held_lock_find(r->inode, op->lock_owner, lock_op_is_of_bytes(op));
+
+	if (l != NULL && l->token == op->lock_token && !r->is_stale)
+		l->confirmed_index = max_u64(l->confirmed_index, version);
 }
 
 /* ---- the order of requests ---- */

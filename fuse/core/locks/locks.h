@@ -7,6 +7,9 @@
  * expires, it loses the locks that the next session does not inherit. Changes that depend on a lost
  * lock fail with ESTALE, until the lock is released or closed.
  *
+ * read(2) depends on the same lock, because the next holder's changes may be unfinished. A version from a time at which
+ * the lock certainly existed needs no check. A newer version is read again with the token.
+ *
  * A process may unlock while another thread or child still writes. Such a write must not fail, so
  * tokens and unlocking never overlap:
  *   - An UNLOCK is sent only after all changes with the token of that lock have ended. The same
@@ -45,8 +48,8 @@ void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t i
 bool locks_has_exclusive_flock(const struct inode *i);
 bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op);
 
-/* The change `r` has failed with ESTALE. If it had the token of a lock, report that lock as lost. */
-void locks_note_refused_token(const struct request *r);
+/* `r` has ended. If it was a change with the token of a lock, `res` may show that this lock is held, or that it is lost. */
+void locks_note_token_result(const struct request *r, const struct fs_result *res);
 
 /* The client's session has expired. Mark all locks as lost, except those with `has_survived`. Set `has_lost_lock` in the
  * requests that wait for the end of the outage, and whose callers may rely on such a lock. */
@@ -65,6 +68,13 @@ bool locks_may_have_queued_under_lost_lock(const struct mount *m, pid_t tid);
 const struct held_lock *locks_find_of_reader(const struct request *r);
 /* The token of that lock; 0: there is none. */
 uint64_t locks_token_of_reader(const struct request *r);
+
+/* The lock of the caller of the read `r`, unless that lock is known to have existed at `version`; or NULL. */
+const struct held_lock *locks_find_unconfirmed(const struct request *r, uint64_t version);
+/* Let the READ `op` fail with RFS_EPRECONDITION if the nodes do not have `l` any more. */
+void held_lock_fence_read(const struct mount *m, const struct held_lock *l, struct fs_op *op);
+/* The nodes have answered such a read, and the file had this version. */
+void locks_note_fenced_read(const struct request *r, uint64_t version);
 
 /* `f` was opened with O_TRUNC. Remember the lock on which its truncation depends, if there is one. */
 void locks_note_truncation(const struct mount *m, struct file *f);

@@ -144,6 +144,9 @@ static void lock_done(struct request *r, const struct fs_result *res)
 
 		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
 		l->token = choose_token(l, op, res);
+		/* A lock that has stayed with the mount has an old token. */
+		if (r->is_cached && l->ranges.len == 0)
+			l->confirmed_index = client_seen(r->mount->client).pos.index;
 		if (res->err == 0)
 			lock_ranges_add(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
 		l->pid = r->caller;

@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include "../../../src/model/features.h"
+#include "../requests/failures.h"
 #include "../open_files/handle.h"
 #include "../locks/locks.h"
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
+#include "../state/reply.h"
 #include "../requests/request.h"
 #include "../dot_raft/virtual.h"
 
@@ -70,10 +72,11 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 	 * to a later write through the same open file could arrive before the reply to this read. */
 	a.is_bulk = (a.file->flags & O_ACCMODE) == O_RDONLY;
 	a.done = step_done;
+	a.handles_errors = a.skips_cache = a.awaits_quorum = false;
 	request_start(mount_of(req), req, &a);
 }
 
-static void step_done(struct request *r, const struct fs_result *res)
+static void use_result(struct request *r, const struct fs_result *res)
 {
 	const struct read_call c = call_of(r->req, &r->args);
 	struct read_reply reply = {0};
@@ -81,6 +84,73 @@ static void step_done(struct request *r, const struct fs_result *res)
 	        reading_take_result(&c, (enum read_step)r->args.read_step, res, &reply);
 
 	take_step(request_take(r), r->args, next, &reply);
+}
+
+static void refuse_read(struct request *r)
+{
+	failures_note_reason(r, "read",
+	                     "the program has lost its lock, and the file has changed since; "
+	                     "unlock it and lock it again");
+	request_reply_code(r, ESTALE);
+}
+
+static void fenced_read_done(struct request *r, const struct fs_result *res);
+
+static void read_under_lock(struct request *r, const struct held_lock *l)
+{
+	struct request_args again = r->args;
+
+	held_lock_fence_read(r->mount, l, &again.op);
+	again.done = fenced_read_done;
+	again.handles_errors = again.skips_cache = true;
+	request_start(r->mount, request_take(r), &again);
+}
+
+/* The nodes do not have the lock that `r` has named. But the program may have replaced it meanwhile, or the next
+ * session of the mount may have inherited it. */
+static void judge_refused_read(struct request *r, const struct held_lock *l)
+{
+	const struct fs_op *op = &r->args.op;
+	const struct client *c = r->mount->client;
+
+	if (l == NULL || l->owner != op->lock_owner || l->token != op->lock_token ||
+	    op->lock_session != client_session(c)) {
+		take_step(request_take(r), r->args, (enum read_step)r->args.read_step, NULL);
+	} else if (client_is_resuming(c)) {
+		r->args.awaits_quorum = true;
+		read_under_lock(r, l);
+	} else {
+		refuse_read(r);
+	}
+}
+
+static void fenced_read_done(struct request *r, const struct fs_result *res)
+{
+	const struct held_lock *l = res->err != 0 ? locks_find_unconfirmed(r, UINT64_MAX) : NULL;
+
+	if (res->err == 0) {
+		locks_note_fenced_read(r, res->attr.version);
+		use_result(r, res);
+	} else if (l != NULL && l->lost) {
+		refuse_read(r);
+	} else if (res->err == RFS_EPRECONDITION) {
+		judge_refused_read(r, l);
+	} else {
+		request_reply_code(r, reply_errno_ino(res->err, false));
+	}
+}
+
+static void step_done(struct request *r, const struct fs_result *res)
+{
+	const struct held_lock *l =
+	        r->args.op.kind == FS_OP_READ ? locks_find_unconfirmed(r, res->attr.version) : NULL;
+
+	if (l == NULL)
+		use_result(r, res);
+	else if (l->lost)
+		refuse_read(r);
+	else
+		read_under_lock(r, l);
 }
 
 /* Reply to a read of an old version of a file. Unlike for current files (reading.h), the open file keeps no copy of the

@@ -206,8 +206,8 @@ void request_end(struct request *r, const struct fs_result *res)
 	timeouts_note_end(r, code);
 	outage_note_end(r, code);
 	commands_note_end(r);
-	if (i != NULL && code == -ESTALE)
-		locks_note_refused_token(r);
+	if (i != NULL)
+		locks_note_token_result(r, &shown);
 	if (i != NULL)
 		truncation_note_end(r, &shown);
 	if (f != NULL &&

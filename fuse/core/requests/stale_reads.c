@@ -123,6 +123,9 @@ bool stale_reads_answer(const struct request *r, struct fs_result *res)
 	rfs_check(r->is_stale && op != NULL);
 	if (res->err == -EACCES || r->args.kind == REQUEST_QUIET)
 		return true;
+	if (res->err ==
+	    RFS_EPRECONDITION) /* the local node may not have applied the reader's lock yet */
+		return false;
 	if (is_older_than_lock(r, op, source_index))
 		return false;
 	if (op->kind == FS_OP_LOOKUP)

@@ -133,6 +133,9 @@ int store_execute(struct store *s, const struct fs_op *op, bool changes, struct 
 		return -ESTALE;
 	if ((rc = check_name(s, op)) != 0)
 		return rc;
+	if ((op->flags & FS_F_FENCED) != 0 && op->kind == FS_OP_READ &&
+	    !store_lock_protects_read(s, op))
+		return RFS_EPRECONDITION;
 	rc = dispatch(s, op, res);
 	if (rc == 0 && changes)
 		store_linger_note_change(s, op->ino);

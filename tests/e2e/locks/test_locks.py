@@ -574,7 +574,7 @@ def test_a_mount_whose_session_ended_while_it_was_frozen_cannot_write_under_its_
         equal(three("write", "range"), "ESTALE", "a write of a process that had a range")
         equal(three("write", "other", 0, "g"), 5, "a write to a file of which it had no lock")
         equal(two("read"), "two's", "the file")
-        equal(one("read"), "two's", "the file, through the handle that lost its lock")
+        equal(one("read"), "ESTALE", "reading through the handle that lost its lock")
         equal(two("flock", "UN"), None, "unlock")
         for locker in one, three:
             equal(locker("close"), None, "close")

@@ -1,4 +1,4 @@
-"""A program whose lock is lost cannot change the locked file in any way."""
+"""A program whose lock is lost cannot change the locked file in any way, or read the changes of others."""
 
 import fcntl
 import json
@@ -61,6 +61,24 @@ def test_a_truncation_under_a_broken_lock_does_not_outlive_the_lock(shared):
         fd = os.open(a / "f", os.O_WRONLY | os.O_TRUNC)
     equal(errno_of(os.close, fd), "ESTALE", "closing")
     equal((b / "f").read_text(), "old\n", "the file")
+
+
+def test_a_reader_under_a_broken_lock_does_not_see_the_next_writer(shared):
+    a, b = shared.fresh()
+    for lock in fcntl.flock, fcntl.lockf:
+        for how in fcntl.LOCK_SH, fcntl.LOCK_EX:
+            (a / "f").write_text("old")
+            with open(a / "f", "r+") as f:
+                lock(f, how)
+                (b / "f").write_text("one")
+                equal(os.pread(f.fileno(), 9, 0), b"one", "a change that ignores the held lock")
+                shared.cluster.ctl("lock", "break", f"{a.name}/f")
+                equal(os.pread(f.fileno(), 9, 0), b"one", "the unchanged file")
+                (b / "f").write_text("two")
+                equal(errno_of(os.pread, f.fileno(), 9, 0), "ESTALE", "reading the changed file")
+                check("has lost its lock" in (a.parent / ".raft/last_error").read_text(), "last_error does not give the reason")
+                lock(f, fcntl.LOCK_UN)
+                equal(os.pread(f.fileno(), 9, 0), b"two", "the file after the unlock")
 
 
 def test_a_command_under_a_held_lock_changes_the_file(shared):

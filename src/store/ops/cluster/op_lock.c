@@ -59,12 +59,12 @@ bool store_get_staying_lock(struct store *s, uint64_t ino, struct store_staying_
 }
 
 /* Like store_lock_stays(), but only the mount with which the lock stays may use it. */
-static bool stays_with_caller(struct store *s, uint64_t ino, raft_index token)
+static bool stays_with_session(struct store *s, uint64_t ino, raft_index token, uint64_t session)
 {
 	struct store_staying_lock l;
 
 	return store_get_staying_lock(s, ino, &l) && l.token == token &&
-	       (l.keeper == 0 || l.keeper == s->session);
+	       (l.keeper == 0 || l.keeper == session);
 }
 
 static void let_lock_stay(struct store *s, const struct lock_file *f)
@@ -266,7 +266,7 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	} else if (object_op_is_flock(op) && object_op_is_claim(op)) {
 		if (replaces)
 			lock_remove(s, lock_file_find(s, op->ino), reserved);
-		else if (!stays_with_caller(s, op->ino, op->lock_token))
+		else if (!stays_with_session(s, op->ino, op->lock_token, s->session))
 			return -ESTALE;
 		/* Keep the lock's fencing token, so that changes that carry it remain valid. */
 		ask.since = op->lock_token;
@@ -372,23 +372,42 @@ int store_op_lock_break(struct store *s, const struct fs_op *op, struct fs_resul
 	return 0;
 }
 
-bool store_lock_stands(struct store *s, const struct fs_op *op)
+/* Whether the list `l` has the lock on which `op` depends. */
+static bool has_lock_of_token(const struct lock *l, const struct fs_op *op, uint64_t session)
 {
-	const struct lock_file *f = lock_file_find(s, op->ino);
 	const uint32_t space = (op->flags & FS_F_LOCK_BYTES) != 0 ? RECORD_LOCK_BYTES : 0;
-	const struct lock *l;
 
-	if (op->lock_token == 0)
-		return s->session != 0 && s->session == op->lock_session;
-	if (s->session == 0)
-		return false;
-	for (l = f != NULL ? f->held : NULL; l != NULL; l = l->next) {
-		if (l->r.session == s->session &&
+	for (; l != NULL; l = l->next) {
+		if (l->r.session == session &&
 		    (l->r.owner == op->lock_owner || lock_is_reserved(&l->r) || lock_is_cover(&l->r)) &&
 		    (l->r.flags & RECORD_LOCK_BYTES) == space && l->r.since <= op->lock_token)
 			return true;
 	}
-	return space == 0 && stays_with_caller(s, op->ino, op->lock_token);
+	return false;
+}
+
+static bool is_token_valid(struct store *s, const struct fs_op *op, uint64_t session)
+{
+	const struct lock_file *f = lock_file_find(s, op->ino);
+
+	if (f != NULL && has_lock_of_token(f->held, op, session))
+		return true;
+	return (op->flags & FS_F_LOCK_BYTES) == 0 && stays_with_session(s, op->ino, op->lock_token, session);
+}
+
+bool store_lock_stands(struct store *s, const struct fs_op *op)
+{
+	if (op->lock_token == 0)
+		return s->session != 0 && s->session == op->lock_session;
+	return s->session != 0 && is_token_valid(s, op, s->session);
+}
+
+bool store_lock_protects_read(struct store *s, const struct fs_op *op)
+{
+	const struct lock_file *f = lock_file_find(s, op->ino);
+
+	return is_token_valid(s, op, op->lock_session) ||
+	       (f != NULL && has_lock_of_token(f->suspended, op, op->lock_session));
 }
 
 /* ---- reads ---- */
