@@ -18,8 +18,16 @@ struct holding {
 	const char *key, *value;
 	struct cluster_modes modes;
 	uint64_t ino, session; /* the file and its owner, when the key was last stored */
-	uint64_t retry_at_ms;  /* after the session has ended: when to try again; otherwise 0 */
+	enum { KEY_STORED, KEY_LOST } state;
+	uint64_t due_at_ms;       /* when to check a stored key, or to store a lost one */
+	struct client_req *check; /* NULL: no check awaits its answer */
 };
+
+/* As often as the session is renewed, so that many holders add little to the leader's load. */
+static uint64_t check_period_ms(const struct holding *h)
+{
+	return client_get_opts(h->ctl->cluster->client)->session_timeout_ms / 3;
+}
 
 static int store_key(struct holding *h, const struct cluster_condition *only_if)
 {
@@ -33,11 +41,12 @@ static int store_key(struct holding *h, const struct cluster_condition *only_if)
 		return rc;
 	h->ino = result.attr.ino;
 	h->session = result.attr.owner;
-	h->retry_at_ms = 0;
+	h->state = KEY_STORED;
+	h->due_at_ms = clock_mono_ms() + check_period_ms(h);
 	return 0;
 }
 
-/* Store the key in a new session, unless another client owns the key now. The key can still belong
+/* Store a lost key, unless another client owns the key now. The key can still belong
  * to the old session after a restore, and to the new one if an earlier attempt got no answer. */
 static int store_key_again(struct holding *h)
 {
@@ -54,25 +63,56 @@ static int store_key_again(struct holding *h)
 	return store_key(h, &only_if);
 }
 
-/* Run the event loop for a moment, which keeps the session alive. If the session has ended
- * anyway, try to store the key again. */
+static void note_loss(struct holding *h, const char *why)
+{
+	if (h->state == KEY_STORED)
+		(void)ctl_error(h->ctl, CTL_NO, "%s: %s. The key will be stored again when no other client has it", h->key, why);
+	h->state = KEY_LOST;
+}
+
+/* Any other error proves nothing, and the next check follows. */
+static void on_key_checked(void *holding, const struct fs_result *res)
+{
+	struct holding *h = holding;
+
+	h->check = NULL;
+	h->due_at_ms = clock_mono_ms() + check_period_ms(h);
+	if (res->err == -ENOENT || res->err == -ENOTDIR) {
+		note_loss(h, "the key was removed");
+		h->due_at_ms = 0;
+	} else if (res->err == 0 && res->attr.owner != h->session) {
+		note_loss(h, "another client has taken the key over");
+	}
+}
+
+static void cancel_check(struct holding *h)
+{
+	if (h->check != NULL)
+		client_cancel(h->check);
+	h->check = NULL;
+}
+
+/* Run the event loop for a moment, which keeps the session alive. Check regularly that the session still owns the key.
+ * If it does not, try to store the key again. The check does not block, because COMMAND may exit during an outage. */
 static void keep_key(struct holding *h)
 {
+	const struct fs_op resolve = {FS_OP_RESOLVE, .path = fs_str_of(h->key)};
+	struct client *client = h->ctl->cluster->client;
+
 	runner_turn(h->ctl->connection, RETRY_MS);
-	if (client_session(h->ctl->cluster->client) == h->session ||
-	    clock_mono_ms() < h->retry_at_ms)
+	if (h->state == KEY_STORED && client_session(client) != h->session) {
+		cancel_check(h);
+		note_loss(h, "the nodes have ended the session");
+		h->due_at_ms = 0;
+	}
+	if (h->check != NULL || clock_mono_ms() < h->due_at_ms)
 		return;
-	if (h->retry_at_ms == 0)
-		(void)ctl_error(h->ctl, CTL_NO,
-		                "%s: the nodes have ended the session. The key will be stored "
-		                "again when no other client has it",
-		                h->key);
-	if (store_key_again(h) == 0)
-		ctl_warn(h->ctl,
-		         "%s: raftctl hold has a new session, and this key is stored again",
-		         h->key);
+	if (h->state == KEY_STORED)
+		h->check = client_submit(client, &resolve, SESSION_TIMEOUT_MS_MAX, on_key_checked, h);
+	else if (store_key_again(h) == 0)
+		ctl_warn(h->ctl, "%s: this key is stored again", h->key);
 	else
-		h->retry_at_ms = clock_mono_ms() + RETRY_MS;
+		h->due_at_ms = clock_mono_ms() + RETRY_MS;
 }
 
 /* Remove the key explicitly. Closing the session would also remove it, but the close is not retried
@@ -82,6 +122,7 @@ static void remove_key(struct holding *h)
 	const struct fs_op op = {.kind = FS_OP_REMOVE_OWNED, .ino = h->ino};
 	int rc;
 
+	cancel_check(h);
 	interrupts_forget(); /* only another signal interrupts the removal */
 	rc = cluster_ask(h->ctl->cluster, &op, NULL);
 	if (rc != 0 && rc != -ENOENT && rc != RFS_ESESSION)
@@ -159,7 +200,8 @@ static const char details[] =
         "\n"
         "If this host dies or is cut off, the nodes remove the key after the session timeout:\n"
         "session_timeout_ms in the cluster file, by default 10 seconds. When the nodes respond\n"
-        "again, the key is stored again, unless another client has it.\n"
+        "again, the key is stored again, unless another client has it. The same holds for a key\n"
+        "that was removed or taken over; hold notices that within a third of the timeout.\n"
         "\n"
         "Exit codes: that of COMMAND, or 128 plus the signal that killed it; 126 COMMAND cannot\n"
         "be executed; 127 it does not exist; 0 without COMMAND. If the key is not stored,\n"

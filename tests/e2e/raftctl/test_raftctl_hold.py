@@ -85,6 +85,23 @@ def test_after_a_lost_session_the_key_is_stored_again_but_not_stolen(env, shared
     equal((old.wait(10), os.listdir(a)), (-signal.SIGTERM, []), "exit code and keys")
 
 
+def test_a_key_that_was_removed_or_taken_over_is_stored_again_but_not_stolen(env, shared):
+    c, a = shared.cluster, shared.fresh()[0]
+    key = f"{a.name}/key"
+    old = hold(env, c, key, "old", "--session-timeout", 3, "--", "sleep", "100")
+    (a / "key").unlink()
+    wait_for(lambda: "is stored again" in old.said(), 10, "the holder to store the removed key")
+    equal((a / "key").read_text(), "old", "the value after the removal")
+    new = hold(env, c, key, "new")
+    wait_for(lambda: "has taken the key over" in old.said(), 10, "the old holder to notice")
+    equal((a / "key").read_text(), "new", "the value while the successor runs")
+    new.terminate()
+    wait_for(lambda: old.said().count("is stored again") == 2, 10, "the old holder to store the key")
+    equal((a / "key").read_text(), "old", "the value after the successor")
+    old.signal(signal.SIGTERM)
+    equal((old.wait(10), os.listdir(a)), (-signal.SIGTERM, []), "exit code and keys")
+
+
 def test_after_a_restore_only_living_holders_keep_their_keys(env):
     with env.cluster(1) as c:
         living, dead = (hold(env, c, name, name, "--session-timeout", 3) for name in ("living", "dead"))
