@@ -202,6 +202,12 @@ static bool refuses_changes(const struct mount *m, pid_t tid)
 	                          locks_may_have_queued_under_lost_lock(m, tid);
 }
 
+static void refuse_open(fuse_req_t req, uint64_t ino)
+{
+	failures_note_refused_open(req, ino);
+	(void)fuse_reply_err(req, EROFS);
+}
+
 /* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
  * handle, or through /proc/PID/fd, the kernel can open a cached inode that does not exist any more.
  * So the mount first checks that the inode exists. It also asks again before it refuses to open a
@@ -223,7 +229,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	else if (past_has(m, ino))
 		open_past_file(m, req, a);
 	else if (opens_for_change(fi->flags) && refuses_changes(m, tid))
-		(void)fuse_reply_err(req, EROFS);
+		refuse_open(req, ino);
 	else if (take_repeated_open(m, tid) ? await_quorum(m, req, a, NULL) : await_quorum(m, req, a, l) || check_name(m, req, a, l != NULL))
 		return;
 	else if (!is_good_for_open(m, l, fi->flags))

@@ -12,6 +12,8 @@
 
 #define LOG_EVERY_MS 1000u /* log failed requests at most once in this time */
 
+#define LOST_LOCK_REASON "the program has lost a lock while this call waited; no change was made"
+
 /* Returns the file name in the request, or else a known name of its inode, or NULL. */
 static const char *find_request_name(const struct request *r)
 {
@@ -33,9 +35,27 @@ static uint64_t find_limit_ms(const struct request *r)
 	return r->mount->stale ? o->patience_ms : o->timeout_ms;
 }
 
-/* Write the failure of `r` to .raft/last_error and to the log. If an access rule denied the request, `why` names the
- * missing access; otherwise `why` is NULL. If `reason` is not NULL, it replaces the usual description of `code`. The
- * log is skipped while the mount serves stale reads, because the loss of the quorum was already logged. */
+/* Write a failure to .raft/last_error and to the log. The log is skipped while the mount serves stale reads, because
+ * the loss of the quorum was already logged. */
+static void write_report(struct mount *m, struct failed_request f, uid_t uid)
+{
+	struct client_info info;
+
+	client_get_info(m->client, &info);
+	m->last_error_ns = m->shell->date_ns(m);
+	m->last_error_uid = uid;
+	last_error_format(&m->last_error, &f, &info);
+	f.name = NULL;
+	f.where.len = 0;
+	last_error_format(&m->last_error_nameless, &f, &info);
+	if (!m->stale && mount_now_ms(m) - m->last_error_logged_ms >= LOG_EVERY_MS) {
+		m->last_error_logged_ms = mount_now_ms(m);
+		log_warn("%.*s", (int)m->last_error.len, (const char *)m->last_error.data);
+	}
+}
+
+/* Report the failure of `r`. If an access rule denied the request, `why` names the missing access; otherwise `why` is
+ * NULL. If `reason` is not NULL, it replaces the usual description of `code`. */
 static void report_failure(const struct request *r, const char *op, int code,
                            const struct access_refusal *why, const char *reason)
 {
@@ -53,7 +73,6 @@ static void report_failure(const struct request *r, const char *op, int code,
 	        .reason = reason,
 	        .timeout_ms = find_limit_ms(r),
 	};
-	struct client_info info;
 	struct buf where = {0};
 
 	rfs_check(code != 0 && (why == NULL || code == -EACCES));
@@ -66,18 +85,8 @@ static void report_failure(const struct request *r, const char *op, int code,
 		f.right = why->needed == ACCESS_WRITE ? "write" : "read";
 		f.where = fs_str_of_buf(&where);
 	}
-	client_get_info(m->client, &info);
-	m->last_error_ns = m->shell->date_ns(m);
-	m->last_error_uid = requester_uid(r);
-	last_error_format(&m->last_error, &f, &info);
-	f.name = NULL;
-	f.where.len = 0;
-	last_error_format(&m->last_error_nameless, &f, &info);
+	write_report(m, f, requester_uid(r));
 	buf_free(&where);
-	if (!m->stale && mount_now_ms(m) - m->last_error_logged_ms >= LOG_EVERY_MS) {
-		m->last_error_logged_ms = mount_now_ms(m);
-		log_warn("%.*s", (int)m->last_error.len, (const char *)m->last_error.data);
-	}
 }
 
 static bool must_report(const struct request *r, int code)
@@ -121,9 +130,7 @@ void failures_note_end(const struct request *r, const struct fs_result *res)
 
 void failures_note_lost_lock(const struct request *r)
 {
-	failures_note_reason(
-	        r, fs_op_name(r->args.op.kind),
-	        "the program has lost a lock while this call waited; no change was made");
+	failures_note_reason(r, fs_op_name(r->args.op.kind), LOST_LOCK_REASON);
 }
 
 void failures_note_refusal(const struct request *r, const char *call, enum access_level needed)
@@ -138,4 +145,22 @@ void failures_note_refusal(const struct request *r, const char *call, enum acces
 void failures_note_reason(const struct request *r, const char *call, const char *reason)
 {
 	report_failure(r, call, RFS_ENOTKEPT, NULL, reason);
+}
+
+void failures_note_refused_open(fuse_req_t req, uint64_t ino)
+{
+	struct mount *m = mount_of(req);
+	const struct known_name *n = inode_latest_name(&m->inodes, ino);
+	const struct failed_request f = {
+	        .op = "open",
+	        .name = n != NULL ? n->name : NULL,
+	        .ino = without_alias(ino),
+	        .pid = fuse_req_ctx(req)->pid,
+	        .is_change = true,
+	        .code = RFS_ENOQUORUM,
+	        .reason = m->stale ? NULL : LOST_LOCK_REASON,
+	        .timeout_ms = m->options->outage_ms,
+	};
+
+	write_report(m, f, requester_of(req).uid);
 }
