@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -47,7 +48,7 @@
 
 /* await_system_call() returns this for a thread that is in no system call, such as a worker of io_uring. */
 #define OUTSIDE_CALLS (-2)
-#define CALL_ARGS     5u
+#define CALL_ARGS     6u
 
 /* ---- descriptors ---- */
 
@@ -444,6 +445,18 @@ static uint64_t find_copy_length(const struct mount *m, pid_t tid)
 	return await_system_call(tid, args) == SYS_copy_file_range ? args[4] : 0;
 }
 
+/* The descriptor is checked too, because the request may be that of an earlier, asynchronous write to another file. */
+static bool appends(const struct mount *m, pid_t tid, uint64_t ino, int flags)
+{
+	uint64_t args[CALL_ARGS] = {0};
+	char name[16];
+
+	if (await_system_call(tid, args) != SYS_pwritev2 || (args[5] & RWF_APPEND) == 0)
+		return false;
+	(void)snprintf(name, sizeof(name), "%d", (int)args[0]);
+	return matches(m, tid, name, ino, flags) == PROCESS_YES;
+}
+
 static bool is_listed(long number, const long *list, size_t n)
 {
 	while (n > 0 && list[n - 1] != number)
@@ -587,6 +600,7 @@ const struct mount_processes linux_processes = {
         .reads_at_offset = reads_at_offset,
         .opens_by_handle = opens_by_handle,
         .copy_length = find_copy_length,
+        .appends = appends,
         .find_user = find_user,
         .is_changing = is_changing,
         .changes_path = changes_path,

@@ -52,6 +52,8 @@ struct file {
 	bool lacks_write;    /* at the latest check, the mount had no right to lock the file */
 	bool has_stale_name; /* it was opened without a quorum, so it may have been replaced before */
 	int deferred_errno;  /* of a change that no call could report: fsync(2) and close(2) fail with it */
+	/* How its writes without O_APPEND have extended the file; see is_append(). */
+	enum { EXTENDS_UNKNOWN, EXTENDS_AT_OFFSETS, EXTENDS_BY_APPENDING } extends;
 	struct truncation truncation;
 	struct reading reading;
 	struct read_ahead read_ahead;

@@ -367,11 +367,39 @@ static void write_done(struct request *r, const struct fs_result *res)
 	(void)fuse_reply_write(request_take(r), r->args.size);
 }
 
+/* The kernel does not pass RWF_APPEND on. It sends such a write to the end of the file that it knows, where another host
+ * may have written. Only /proc shows the flag, and asking for each write would slow all sequential writers. So the mount
+ * stops asking when a program has extended existing contents at an offset of its own: such a program must be the only
+ * one that extends the file anyway. */
+static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t offset)
+{
+	const struct mount *m = mount_of(req);
+	struct file *f = file_find(m, fi->fh);
+
+	if (fi->writepage) /* mapped pages are written to their own offset, even with O_APPEND */
+		return false;
+	if ((fi->flags & O_APPEND) != 0)
+		return true;
+	if (f == NULL || f->inode == NULL || f->extends == EXTENDS_AT_OFFSETS || m->shell->processes->appends == NULL)
+		return false;
+	if (f->extends == EXTENDS_UNKNOWN && offset < f->inode->kernel_size)
+		return false;
+	/* Most small files get one write, just after they were created or truncated. */
+	if (offset == 0 && (f->flags & (O_TRUNC | O_EXCL)) != 0)
+		return false;
+	if (m->shell->processes->appends(m, fuse_req_ctx(req)->pid, f->inode->ino, fi->flags)) {
+		f->extends = EXTENDS_BY_APPENDING;
+		return true;
+	}
+	if (f->extends == EXTENDS_UNKNOWN && offset > 0)
+		f->extends = EXTENDS_AT_OFFSETS;
+	return false;
+}
+
 void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, off_t off,
               struct fuse_file_info *fi)
 {
-	/* Mapped pages are written to their own offset, even with O_APPEND. */
-	bool append = (fi->flags & O_APPEND) != 0 && !fi->writepage;
+	const bool append = is_append(req, fi, (uint64_t)off);
 	struct request_args a = {
 	        .kind = fi->writepage != 0 ? REQUEST_WRITE_BACK : REQUEST_ORDINARY,
 	        .op = {.kind = FS_OP_WRITE,

@@ -199,6 +199,18 @@ def test_appends_through_two_mounts_interleave_whole_records(env, shared):
 
 
 @limit(60)
+def test_rwf_append_keeps_what_the_other_host_has_appended(shared):
+    a, b = shared.fresh()
+    (a / "log").touch()
+    with open(a / "log", "r+b", 0) as here, open(b / "log", "r+b", 0) as there:
+        here.write(b"0:")
+        for number in b"123":
+            os.pwritev(there.fileno(), [b"b"], 0, os.RWF_APPEND)
+            os.pwritev(here.fileno(), [b"a"], 0, os.RWF_APPEND)
+            os.pwritev(here.fileno(), [bytes([number])], 0, os.RWF_DSYNC)
+    equal((a / "log").read_bytes(), b"3:bababa", "the file")
+
+
 def test_only_one_process_on_all_mounts_can_create_a_file_exclusively(shared):
     a, b = shared.fresh()
     for i in range(50):
