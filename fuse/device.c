@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "core/handover/messages.h"
 #include "crash_journal.h"
+#include "proc/processes.h"
 #include "reply_deadline.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
@@ -108,9 +109,13 @@ ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int c
 static bool process_request(struct linux_mount *m, size_t len)
 {
 	struct fuse_device *d = &m->device;
-	const uint32_t tid = ((const struct fuse_in_header *)d->request.mem)->pid;
+	const struct fuse_in_header *head = d->request.mem;
+	const uint32_t tid = head->pid;
 	const bool has_same_caller = tid != 0 && tid == d->last_tid;
 
+	/* An open(2) always has a caller, so this one is in another PID namespace. */
+	if (tid == 0 && (head->opcode == FUSE_OPEN || head->opcode == FUSE_CREATE || head->opcode == FUSE_OPENDIR))
+		process_warn_of_hidden();
 	if (d->poll_until_ns != 0)
 		d->poll_failures = 0;
 	stop_polling(d);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "files.h"
 #include "../linux_mount.h"
+#include "../../src/base/log.h"
 
 #define DESCRIPTORS_MAX 4096u
 /* Listing the descriptors, and reading two mount tables, take about as long as reading so many descriptors. */
@@ -44,6 +45,18 @@ static enum flock_answer read_descriptor(const struct mount *m, pid_t tid, int f
 	return FLOCK_EXCLUSIVE;
 }
 
+static void warn_of_many_descriptors(pid_t tid)
+{
+	static bool has_warned;
+
+	if (!has_warned)
+		log_warn("process %d has more than %u descriptors, so a lock that it holds on a "
+		         "directory may exclude no other "
+		         "host; lock a file instead",
+		         (int)tid, DESCRIPTORS_MAX);
+	has_warned = true;
+}
+
 static enum flock_answer read_all_descriptors(const struct mount *m, pid_t tid, uint64_t ino,
                                               DIR *dir, struct flock_search *s)
 {
@@ -53,8 +66,10 @@ static enum flock_answer read_all_descriptors(const struct mount *m, pid_t tid, 
 	for (unsigned n = 0; found != FLOCK_EXCLUSIVE && (entry = readdir(dir)) != NULL; n++) {
 		enum flock_answer answer;
 
-		if (n == DESCRIPTORS_MAX)
+		if (n == DESCRIPTORS_MAX) {
+			warn_of_many_descriptors(tid);
 			return FLOCK_NO_DESCRIPTOR;
+		}
 		if (!isdigit((unsigned char)entry->d_name[0]))
 			continue;
 		answer = read_descriptor(m, tid, (int)strtol(entry->d_name, NULL, 10), ino, false,

@@ -23,6 +23,7 @@
 #include "flocks.h"
 #include "threads.h"
 #include "../linux_mount.h"
+#include "../../src/base/log.h"
 #include "../../src/client/uv/local_source.h"
 
 #define ANCESTORS_MAX 64u
@@ -412,6 +413,19 @@ static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns
 	       has_run_since(tid, cpu_ns);
 }
 
+void process_warn_of_hidden(void)
+{
+	static bool has_warned;
+
+	if (!has_warned)
+		log_warn("raftfs cannot see a program that uses the mount in /proc. Such a program "
+		         "can read parts of two "
+		         "versions of a file, and its locks of directories exclude no other host. "
+		         "Run raftfs as root in the "
+		         "host's PID namespace");
+	has_warned = true;
+}
+
 /* Wait briefly until thread `tid` sleeps. Returns the number of its system call, and stores the first arguments in
  * `args`. Returns -1 if the call is unknown. */
 static long await_system_call(pid_t tid, uint64_t args[CALL_ARGS])
@@ -421,8 +435,13 @@ static long await_system_call(pid_t tid, uint64_t args[CALL_ARGS])
 	long number;
 
 	for (unsigned i = 0; i < RUNNING_TRIES; i++) {
-		if (tid <= 0 || !proc_read_file(tid, "syscall", text, sizeof(text)))
+		if (tid <= 0)
 			break;
+		if (!proc_read_file(tid, "syscall", text, sizeof(text))) {
+			if (errno == EACCES || errno == EPERM)
+				process_warn_of_hidden();
+			break;
+		}
 		if (strncmp(text, "running", strlen("running")) == 0) {
 			(void)nanosleep(&pause, NULL);
 			continue;

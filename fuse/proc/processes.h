@@ -17,6 +17,9 @@ bool process_has_variable(pid_t pid, const char *name, const char *value);
 /* Wait until thread `tid` sleeps or has exited, but only for a few milliseconds. */
 void process_await_sleep(pid_t tid);
 
+/* Log once that /proc hides a caller, and which guarantees fail for such a program. */
+void process_warn_of_hidden(void);
+
 /* Whether this process is root in the host's PID namespace, so that /proc shows it every caller. */
 bool caller_is_always_visible(void);
 

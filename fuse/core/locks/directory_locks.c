@@ -128,6 +128,23 @@ static struct search_debt *find_debt(struct mount *m, pid_t tid, uint64_t now_ms
 	return debt;
 }
 
+static void warn_of_late_mirror(const struct mount *m, const struct open_directory *d)
+{
+	static struct log_limit limit;
+	struct buf path = {0}, text = {0};
+
+	if (!log_limit_allows(&limit, "messages about late locks of directories"))
+		return;
+	inode_put_path(&m->inodes, m->options->subdir, d->ino, &path);
+	text_put_escaped(&text, (const char *)path.data, path.len);
+	log_warn("process %d may have changed the directory \"%.*s\" before its lock excluded "
+	         "other hosts; lock a file instead",
+	         (int)d->holder.process, (int)text.len,
+	         text.len > 0 ? (const char *)text.data : "");
+	buf_free(&text);
+	buf_free(&path);
+}
+
 /* `r` uses a name in the directory `ino`, or changes a file there. Begin a mirror if that directory is locked. A holder that has listed it may
  * be a cleaner, so only its own requests count. */
 static void mirror_if_locked(const struct request *r, uint64_t ino)
@@ -151,14 +168,20 @@ static void mirror_if_locked(const struct request *r, uint64_t ino)
 		now_ms = mount_now_ms(m);
 		debt = find_debt(m, f->pid, now_ms);
 		if (debt->paid_at_ms - now_ms >
-		    (is_first_change ? FIRST_CHANGE_DEBT_MS_MAX : debt_ms_max))
+		    (is_first_change ? FIRST_CHANGE_DEBT_MS_MAX : debt_ms_max)) {
+			f->has_missed_change |= r->is_change;
 			continue;
+		}
 		f->has_seen_change |= is_first_change;
 		if (find_holder(m, f, r->caller, &holder, &n_read) &&
 		    (!f->was_listed || acts_for(m, r->caller, &holder, ino))) {
 			begin_mirror(m, d, &holder);
+			if (f->has_missed_change)
+				warn_of_late_mirror(m, d);
+			f->has_missed_change = false;
 			return;
 		}
+		f->has_missed_change = false;
 		debt->paid_at_ms += n_read;
 	}
 }

@@ -65,6 +65,7 @@ struct file {
 	uint64_t directory;       /* its inode, if the file is in mount.directories; otherwise 0 */
 	bool was_listed;          /* the kernel has sent a READDIR */
 	bool has_seen_change;     /* a file in the directory was changed since it was opened */
+	bool has_missed_change;   /* the mount let such a change pass without searching for a lock */
 	bool lists_keys;          /* the directory is .raft/keys; each READDIR sets this */
 	struct file *prev, *next; /* in the list of open files */
 	UT_hash_handle hh;        /* in mount->by_handle */

@@ -2,6 +2,7 @@
 #include "reading.h"
 
 #include <string.h>
+#include "../../../src/base/log.h"
 
 /* A file of up to this size is always fetched whole. That costs less than asking /proc whether the
  * caller uses pread(2). */
@@ -80,6 +81,18 @@ static enum read_step reply_with_kept(const struct read_call *c, struct read_rep
 	return READ_REPLY;
 }
 
+static void warn_of_limit(pid_t tid)
+{
+	static struct log_limit limit;
+
+	if (log_limit_allows(&limit, "messages about readers without a kept version"))
+		log_warn(
+		        "process %d can read parts of two versions of a file, because the mount "
+		        "already keeps %u MiB "
+		        "for other readers; close files after reading, or replace them by renaming",
+		        (int)tid, READING_TOTAL_BYTES_MAX >> 20);
+}
+
 /* Reply from `res`, which holds the file from offset 0. If it holds the whole file, keep it for the following reads. */
 static enum read_step reply_with_new(const struct read_call *c, const struct fs_result *res,
                                      struct read_reply *reply)
@@ -89,8 +102,11 @@ static enum read_step reply_with_new(const struct read_call *c, const struct fs_
 
 	reading_end(m, r);
 	*reply = part_of(c, res->data, res->data_len);
-	if (reply->len > 0 && res->data_len == res->attr.size &&
-	    m->reading_bytes + res->data_len <= READING_TOTAL_BYTES_MAX) {
+	if (reply->len == 0 || res->data_len != res->attr.size)
+		return READ_REPLY;
+	if (m->reading_bytes + res->data_len > READING_TOTAL_BYTES_MAX) {
+		warn_of_limit(c->tid);
+	} else {
 		*r = (struct reading){.version = res->attr.version,
 		                      .next = c->offset + reply->len,
 		                      .locks_seq = c->locks_seq,

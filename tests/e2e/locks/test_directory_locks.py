@@ -1,6 +1,7 @@
 """An exclusive flock(2) lock of a directory keeps the holders on other hosts out of that directory."""
 
 import os
+import resource
 import signal
 import subprocess
 from contextlib import contextmanager
@@ -88,6 +89,32 @@ def test_a_busy_process_is_refused_at_its_first_write(env):
         equal(second("open", str(b / "other/f"), "g"), None, "a call that makes the mount search in vain")
         lock(second, b)
         equal(second("write", "x"), "ENOLCK", "a write")
+
+
+def test_the_mount_warns_of_a_lock_that_it_finds_late(env):
+    def is_found_late():
+        """The search before the lock is in vain, so the mount pauses searching. A busy machine can miss that pause."""
+        await_locks(cluster, 0)
+        with Locker() as busy:
+            for n in range(900):
+                equal(busy("open", "/dev/null", f"fd{n}"), None, "another descriptor")
+            equal(busy("open", str(a / "db"), "dir", os.O_RDONLY), None, "opening the directory")
+            equal((create(busy, a, "f"), busy("write", "x"), busy("flock", "EX", "dir")), (None, 1, None), "a change, and the lock")
+            wait_for(lambda: busy("write", "x") == 1 and locks_of(cluster), 20, "the lock in the cluster")
+        return "before its lock excluded other hosts" in a.proc.said()
+
+    with two_hosts(env) as (cluster, a, b):
+        wait_for(is_found_late, 20, "the warning")
+
+
+def test_the_mount_warns_of_a_holder_with_too_many_descriptors(env):
+    with two_hosts(env) as (cluster, a, b), Locker() as busy:
+        resource.prlimit(busy.pid, resource.RLIMIT_NOFILE, (4200, 4200))
+        for n in range(4100):
+            equal(busy("open", "/dev/null", f"fd{n}"), None, "another descriptor")
+        lock(busy, a)
+        equal(create(busy, a, "f"), None, "creating a file")
+        check("has more than 4096 descriptors" in a.proc.said(), "the mount has not warned")
 
 
 def test_the_lock_passes_to_the_next_holder_of_the_same_host_without_a_gap(env):

@@ -134,6 +134,7 @@ def test_pread_is_current_if_proc_hides_the_caller(env, shared):
         equal(os.pread(f.fileno(), 4, 0), b"old1", "the first record")
         (here / "records").write_bytes(b"new1new2")
         equal(os.pread(f.fileno(), 4, 4), b"new2", "the second record after the change")
+    equal(hidden.proc.said().count("cannot see a program"), 1, "the number of warnings")
 
 
 def test_df_keeps_its_figures_without_a_majority(env):

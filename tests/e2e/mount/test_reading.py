@@ -41,6 +41,15 @@ def test_a_reader_from_start_to_end_gets_one_version(shared):
                 check(read_rest(f, buffer) == b"n" * new_size, "the next reading is not current")
 
 
+def test_the_mount_warns_if_it_cannot_keep_a_version_for_a_reader(shared):
+    a = shared.fresh()[0]
+    (a / "f").write_bytes(b"o" * MIB)
+    with contextlib.ExitStack() as files:
+        for _ in range(257):
+            files.enter_context(open(a / "f", "rb", 0)).read(1)
+        check("already keeps 256 MiB" in shared.a.proc.said(), "the mount has not warned")
+
+
 def test_the_read_command_of_a_shell_gets_one_version(shared):
     a, b = shared.fresh()
     (a / "f").write_text("old 1\nold 2\n")
