@@ -98,6 +98,8 @@ static void end_named_call(struct process *p, int err)
 		end_call(p, err);
 		return;
 	}
+	sim_trace(p->kernel->host->sim, "%s: process %d resolves its path again",
+	          p->kernel->host->name, p->pid);
 	p->is_repeated = true;
 	continue_call(p, send_lookup);
 }

@@ -103,12 +103,13 @@ static void name_checked_done(struct request *r, const struct fs_result *res)
 	}
 }
 
-/* Whether the kernel repeats the thread's open(2) after repeat_open(). True only once. */
+/* Whether the kernel repeats the thread's open(2) after repeat_open(). True only once, and again if a handover
+ * restarts that request. */
 static bool take_repeated_open(struct mount *m, pid_t tid)
 {
 	struct found_file *found = &m->found[(unsigned)tid % MOUNT_FOUND_FILES];
 
-	if (repeated_calls_take(&m->repeated_calls, tid))
+	if (repeated_calls_take(&m->repeated_calls, tid) || (m->resumed != NULL && m->resumed->r.is_repetition))
 		return true;
 	if (found->pid != tid || found->name != 0)
 		return false;
@@ -208,6 +209,22 @@ static void refuse_open(fuse_req_t req, uint64_t ino)
 	(void)fuse_reply_err(req, EROFS);
 }
 
+static void open_file(struct mount *m, fuse_req_t req, struct request_args a)
+{
+	const pid_t tid = fuse_req_ctx(req)->pid;
+	const struct last_lookup *l = entries_last_lookup(m, tid, a.ino);
+
+	a.is_repeated_open = take_repeated_open(m, tid);
+	if (await_quorum(m, req, a, a.is_repeated_open ? NULL : l))
+		return;
+	if (!a.is_repeated_open && check_name(m, req, a, l != NULL))
+		return;
+	if (is_good_for_open(m, l, a.open_flags))
+		reply_with_handle(m, req, &l->attr, a.open_flags);
+	else
+		request_start(m, req, &a);
+}
+
 /* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
  * handle, or through /proc/PID/fd, the kernel can open a cached inode that does not exist any more.
  * So the mount first checks that the inode exists. It also asks again before it refuses to open a
@@ -222,7 +239,6 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	        .ino = ino,
 	        .open_flags = fi->flags,
 	};
-	const struct last_lookup *l = entries_last_lookup(m, tid, ino);
 
 	if (virtual_is(ino))
 		virtual_open(m, req, ino, fi);
@@ -230,12 +246,8 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		open_past_file(m, req, a);
 	else if (opens_for_change(fi->flags) && refuses_changes(m, tid))
 		refuse_open(req, ino);
-	else if (take_repeated_open(m, tid) ? await_quorum(m, req, a, NULL) : await_quorum(m, req, a, l) || check_name(m, req, a, l != NULL))
-		return;
-	else if (!is_good_for_open(m, l, fi->flags))
-		request_start(m, req, &a);
 	else
-		reply_with_handle(m, req, &l->attr, fi->flags);
+		open_file(m, req, a);
 }
 
 /* A thread that has looked the file up before its removal must not open it without a check. */

@@ -20,7 +20,8 @@ static bool can_be_repeated(const struct request *r)
 void stale_paths_note_start(struct request *r)
 {
 	r->is_repetition =
-	        r->is_change && repeated_calls_take(&r->mount->repeated_calls, r->caller);
+	        r->args.is_repeated_open ||
+	        (r->is_change && repeated_calls_take(&r->mount->repeated_calls, r->caller));
 }
 
 bool stale_paths_repeat_call(const struct request *r)

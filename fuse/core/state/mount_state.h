@@ -77,6 +77,7 @@ struct request_args {
 	bool skips_cache;         /* the answer must come from a node */
 	bool needs_leader;        /* the answer must be current, even with read=local */
 	bool awaits_quorum;       /* it has no stale answer, and waits like a change (outage.h) */
+	bool is_repeated_open;    /* the kernel repeats this open(2) after ESTALE */
 	struct file *file;        /* the open file that the request uses; NULL: none */
 	uint64_t ino;             /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */

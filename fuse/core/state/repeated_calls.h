@@ -27,7 +27,7 @@ const struct repeated_call *repeated_calls_find(const struct repeated_calls *t,
 /* Remove the thread's entry. Returns false if it had none. */
 bool repeated_calls_take(struct repeated_calls *t, pid_t tid);
 
-/* For a handover. The new process gets the waiting requests again, so their repetitions begin anew. */
+/* For a handover. A repetition that has already begun is not in the table; its request has `is_repetition`. */
 void repeated_calls_save(const struct repeated_calls *t, struct buf *out);
 void repeated_calls_load(struct repeated_calls *t, struct reader *in, uint64_t now_ms);
 void repeated_calls_clear(struct repeated_calls *t);
