@@ -21,6 +21,7 @@ struct trial {
 	bool is_entangled;
 	/* The history points before and after the command. `from` is 0 if it has expired; `to` may be the present. */
 	raft_index from, to;
+	bool is_split;   /* the dates of the command's changes have a long gap */
 	bool has_warned; /* undo has said that it may be incomplete */
 };
 
@@ -76,8 +77,7 @@ static bool vanishes(const struct copied_file *f)
 /* A user's command, such as one `rm -r`, can span several log entries. Find the command that contains entry `index`,
  * and set t->first and t->last to its first and last entry.
  *
- * Returns false if an undo of the command cannot be checked. One cause is a jump of the clock, which splits the command
- * in two. */
+ * Returns false if an undo of the command cannot be checked. */
 static bool find_command(struct trial *t, raft_index index)
 {
 	const struct watched_entry *all = t->w->entries, *own = &all[index];
@@ -90,12 +90,8 @@ static bool find_command(struct trial *t, raft_index index)
 			continue;
 		if (all[i].job != own->job || all[i].command != own->command) {
 			has_ended = t->first != 0;
-		} else if (!all[i].is_in_history) {
-			continue;
-		} else if (llabs(all[i].date_ns - own->date_ns) >= PAST_COMMAND_GAP_NS &&
-		           EXCUSED(UNDO_OF_SPLIT_COMMAND)) {
-			return false;
-		} else {
+		} else if (all[i].is_in_history) {
+			t->is_split |= llabs(all[i].date_ns - own->date_ns) >= PAST_COMMAND_GAP_NS;
 			t->first = t->first != 0 ? t->first : i;
 			t->last = i;
 			t->overlaps = has_ended;
@@ -615,6 +611,19 @@ static bool reuses_colliding_position(const struct trial *t, const struct histor
 	return false;
 }
 
+/* Whether the undo of a command with a long gap refuses, or warns that it is incomplete. It cannot know of a part that
+ * has expired. */
+static bool admits_split(struct trial *t, struct cluster *cluster)
+{
+	struct undo u;
+	const bool admits =
+	        !plan_undo(t, cluster, &u) || u.other_part != 0 || t->has_warned || t->from == 0;
+
+	undo_end(&u);
+	cluster_drop_replies(cluster);
+	return admits;
+}
+
 static void try_undo(struct past_watch *w, raft_index index)
 {
 	struct cluster newest = cluster_of_answers(read_newest, w->sim);
@@ -623,7 +632,8 @@ static void try_undo(struct past_watch *w, raft_index index)
 	struct undo u;
 	bool is_done;
 
-	if (!find_command(&t, index))
+	if (!find_command(&t, index) ||
+	    (t.is_split && admits_split(&t, &newest) && EXCUSED(UNDO_OF_SPLIT_COMMAND)))
 		return;
 	is_done = plan_undo(&t, &newest, &u) && run_and_check(&t, &u);
 	if (is_done && is_own_entry(&t, w->points[0].p.index) && w->points[0].p.kind != PAST_START)

@@ -71,6 +71,12 @@ int history_read_steps(struct cluster *cluster, const struct history_query *q,
 	return q->from < q->to ? read_pages(cluster, q, FS_F_EACH, NULL, cb, ctx) : 0;
 }
 
+void history_read_steps_ahead(struct cluster *cluster, const struct history_query *q)
+{
+	if (q->from < q->to)
+		send_changes_ahead(cluster, q, FS_F_EACH);
+}
+
 int history_read_covered(struct cluster *cluster, const struct history_query *q,
                          history_change_cb *cb, void *ctx)
 {

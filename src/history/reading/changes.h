@@ -69,8 +69,9 @@ int history_read_steps(struct cluster *cluster, const struct history_query *q,
 int history_read_covered(struct cluster *cluster, const struct history_query *q,
                          history_change_cb *cb, void *ctx);
 
-/* Prefetch: send the first requests of history_read_groups() or history_read_covered() without waiting for the replies
- * (see cluster_send_ahead()). */
+/* Prefetch: send the first requests of the function with the same name, without waiting for the replies (see
+ * cluster_send_ahead()). */
+void history_read_steps_ahead(struct cluster *cluster, const struct history_query *q);
 void history_read_groups_ahead(struct cluster *cluster, const struct history_query *q);
 void history_read_covered_ahead(struct cluster *cluster, const struct history_query *q);
 

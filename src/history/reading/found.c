@@ -22,6 +22,7 @@ void history_found_free(struct history_found *found)
 	}
 	free(found->lines);
 	free(found->who);
+	free(found->host);
 	free(found->choice.commands);
 	*found = (struct history_found){0};
 }
@@ -36,15 +37,16 @@ void history_found_set(struct history_found *found, const struct history_group *
 		buf_put_u8(&who, ' ');
 	buf_put(&who, s->program.p, s->program.len);
 	history_found_free(found);
-	*found =
-	        (struct history_found){{s->index, s->date_ns, .job = s->job, .command = s->command},
-	                               mem_strndup((const char *)who.data, who.len),
-	                               s->index,
-	                               g->first_index,
-	                               g->from,
-	                               mem_dup(g->lines, g->n_lines * sizeof(*g->lines)),
-	                               g->n_lines,
-	                               .has_inner_changes = g->has_inner_changes};
+	*found = (struct history_found){
+	        {s->index, s->date_ns, .job = s->job, .command = s->command},
+	        mem_strndup((const char *)who.data, who.len),
+	        mem_strndup(s->author.len > 0 ? s->author.p : "", s->author.len),
+	        s->index,
+	        g->first_index,
+	        g->from,
+	        mem_dup(g->lines, g->n_lines * sizeof(*g->lines)),
+	        g->n_lines,
+	        .has_inner_changes = g->has_inner_changes};
 	(void)snprintf(found->user, sizeof(found->user), "%.*s", (int)s->user.len,
 	               s->user.len > 0 ? s->user.p : "");
 	for (struct history_line *line = found->lines; line < found->lines + found->n; line++) {

@@ -11,6 +11,7 @@ struct history_found {
 	/* The log index, time, job and command of the last change. The strings in this stamp are empty. */
 	struct past_stamp stamp;
 	char *who; /* the host, user and program, as text for messages */
+	char *host;
 	uint64_t number, first_index, from;
 	/* One line for each changed name. This struct owns the paths in the lines. history_line.other is always
 	 * NULL. */

@@ -53,6 +53,8 @@ struct undo {
 	bool is_job; /* the caller sets this if it will call undo_widen_to_job() */
 	/* If not 0, undo only the changes after this log index. */
 	uint64_t cut_index;
+	/* If not 0, the log index of a change of the same command that a long pause separates from `part`. */
+	uint64_t other_part;
 	struct history_spans *spans;
 	struct history_found part; /* the changes to undo */
 	/* Only if `key` is set: all changes of the command, also those outside `key`. */
@@ -147,6 +149,10 @@ int undo_send(struct undo *u);
 /* If a script made the newest change, the user may have meant an older one: the last command of another job that ran
  * between two changes of that script. Returns whether there is one. The caller frees `covered` in any case. */
 bool undo_find_covered(const struct undo *u, struct history_found *covered);
+
+/* A script can be several jobs: a pause ends a job, and `su -c` begins one of its own. Returns the log index of a change
+ * that may belong to the same script as the job u->part, or 0. Sets `key` to the key of that change. */
+uint64_t undo_find_adjacent(const struct undo *u, char key[FS_PATH_BYTES_MAX + 1]);
 
 /* A revert that can replace a failed undo, with the result of its dry run. */
 struct undo_revert {

@@ -74,6 +74,11 @@ void undo_fail(struct undo *u, const struct tree_name *name, int code);
 
 void undo_skip(struct undo *u, const char *key, int why);
 
+/* ---- undo_parts.c ---- */
+
+/* Warn if the command has made changes at or below u->key that u->part lacks. */
+int undo_warn_of_other_parts(struct undo *u);
+
 /* ---- undo_match.c and undo_check.c ---- */
 
 /* Ask the nodes to compare the old files with the present files. Then list in u->trees the steps that restore the old

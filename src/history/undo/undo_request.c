@@ -363,7 +363,7 @@ int undo_read_changes(struct undo *u)
 		u->needs_revert = !cluster_is_unanswered(rc) && !cluster_is_refused(rc);
 		return rc;
 	}
-	if ((rc = check_complete(u)) != 0)
+	if ((rc = check_complete(u)) != 0 || (rc = undo_warn_of_other_parts(u)) != 0)
 		return rc;
 	if (u->gap.changes_scratch)
 		add_scratch_files(u);

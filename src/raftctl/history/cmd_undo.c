@@ -61,6 +61,19 @@ static void name_covered_command(const struct restoring *r)
 	history_found_free(&covered);
 }
 
+static void name_adjacent_job(const struct restoring *r)
+{
+	char key[FS_PATH_BYTES_MAX + 1];
+	const uint64_t index = undo_find_adjacent(&r->u, key);
+
+	if (index != 0)
+		(void)ctl_offer(
+		        r->ctl, CTL_DONE, undo_line(r, index, true).text,
+		        "a pause or 'su -c' splits a script into several jobs. Another job "
+		        "on that host changed %s at about the same time. To undo that job too",
+		        key);
+}
+
 static void offer_revert(void *restoring, const struct undo_revert *v)
 {
 	const struct restoring *r = restoring;
@@ -101,12 +114,9 @@ static void print_notices(struct restoring *r, bool is_by_key)
 	const struct history_found *g = &r->u.part;
 
 	(void)progress_end(&r->progress);
-	if (r->u.cut_index != 0)
-		ctl_warn(ctl,
-		         "another command changed the same files while this one was running, so "
-		         "undo covers only the changes after index %" PRIu64,
-		         r->u.cut_index);
-	else if (r->u.left_key != NULL)
+	if (r->u.is_job)
+		name_adjacent_job(r);
+	if (r->u.left_key != NULL && r->u.cut_index == 0)
 		(void)ctl_offer(ctl, CTL_DONE, undo_line(r, r->u.all.number, false).text,
 		                "this command also changed keys outside %s, such as %s. To undo "
 		                "all its changes",

@@ -1,0 +1,145 @@
+/* The history can show one command or script as several. This file finds the parts that an undo leaves out. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+#include "../../base/units.h"
+#include "../../cluster/protocol.h"
+#include "../../model/deploy.h"
+#include "../reading/links.h"
+#include "undo_priv.h"
+
+/* A script may have waited this long for the cluster between two of its jobs. */
+#define STALL_NS (600 * (int64_t)NS_PER_S)
+
+struct part_search {
+	const struct undo *u;
+	struct past_source source; /* if 0, look for another job of the same host */
+	int64_t reach_ns;          /* how far from u->part a change may be */
+	uint64_t index;            /* the result, or 0 */
+	char *key;
+};
+
+static bool is_in_reach(const struct part_search *s, const struct past_stamp *stamp)
+{
+	const struct history_span *own = &s->u->part.span;
+
+	return stamp->date_ns >= own->first_ns - s->reach_ns &&
+	       stamp->date_ns <= own->last_ns + s->reach_ns;
+}
+
+static bool is_left_out(const struct part_search *s, const struct past_change *c)
+{
+	const struct history_found *own = &s->u->part;
+	const struct past_stamp *stamp = &c->stamp;
+	const bool is_later = stamp->index > own->span.last;
+
+	if (!is_in_reach(s, stamp) || (c->before.ino | c->after.ino) == 0 ||
+	    deploy_spares(c->after.ino != 0 ? &c->after : &c->before))
+		return false;
+	/* The undo of a job includes the earlier undos of its commands. */
+	if (is_later && s->u->undos.n > 0 && fs_str_cmp(stamp->program, FS_STR("raftctl")) == 0)
+		return false;
+	if (s->source.job != 0)
+		return past_source_has(s->source, stamp->job, stamp->command) &&
+		       (is_later || stamp->index < own->span.first);
+	return stamp->job != 0 && stamp->job != own->stamp.job && !c->is_sampled &&
+	       fs_str_cmp(stamp->author, fs_str_of(own->host)) == 0;
+}
+
+/* The changes arrive from new to old. So the last one after u->part, or else the first other one, is the nearest. */
+static int take_part(const struct past_change *c, void *search)
+{
+	struct part_search *s = search;
+	char path[FS_PATH_BYTES_MAX + 1];
+	struct past_change named = *c;
+
+	if (!is_left_out(s, c))
+		return 0;
+	(void)snprintf(path, sizeof(path), "%.*s", (int)c->path.len,
+	               c->path.len > 0 ? c->path.p : "");
+	named.path = fs_str_of(path);
+	if (history_change_is_scratch(&named))
+		return 0;
+	s->index = c->stamp.index;
+	(void)snprintf(s->key, FS_PATH_BYTES_MAX + 1, "%s", path);
+	return s->index <= s->u->part.span.last;
+}
+
+/* Search the history after the log index `from` and up to `to`, except for the time of u->part itself. */
+static int search_around(struct part_search *s, uint64_t from, uint64_t to)
+{
+	const struct undo *u = s->u;
+	const char *key = u->key != NULL ? u->key : "";
+	const struct history_query earlier = {key, from, u->part.span.first - 1,
+	                                      .source = s->source, .hides_reports = true},
+	                           later = {key, u->part.span.last, to, .source = s->source,
+	                                    .hides_reports = true};
+	int rc;
+
+	history_read_steps_ahead(u->cluster, &earlier);
+	history_read_steps_ahead(u->cluster, &later);
+	rc = history_read_steps(u->cluster, &earlier, take_part, s);
+	if (rc == 0 && s->index == 0)
+		rc = history_read_steps(u->cluster, &later, take_part, s);
+	return MIN(rc, 0);
+}
+
+int undo_warn_of_other_parts(struct undo *u)
+{
+	const struct past_stamp *own = &u->part.stamp;
+	char key[FS_PATH_BYTES_MAX + 1];
+	struct part_search s = {u, {own->job, own->command}, HISTORY_REACH_ALL, .key = key};
+	int rc;
+
+	if (u->cut_index != 0) {
+		(void)progress_end(u->plan.user.progress);
+		plan_warn(&u->plan,
+		          "another command changed the same files while this one was running, so "
+		          "undo covers only the changes after index %" PRIu64,
+		          u->cut_index);
+		return 0;
+	}
+	/* The nodes of old releases would send the changes of all commands. */
+	if (u->is_job || own->job == 0 || own->command == 0 ||
+	    cluster_protocol_version(u->cluster) < FEATURE_HIDDEN_CHANGES)
+		return 0;
+	if ((rc = search_around(&s, 0, PAST_NOW)) != 0)
+		return cluster_explain_history(u->cluster, "history", rc, false, &u->failure);
+	u->other_part = s.index;
+	if (s.index == 0)
+		return 0;
+	(void)progress_end(u->plan.user.progress);
+	plan_warn(&u->plan,
+	          "the history shows this command in several parts, and undo covers only one. "
+	          "Another part changed %s at index %" PRIu64 ". Undo that index too",
+	          key, s.index);
+	return 0;
+}
+
+/* Returns the last history point at or before `date_ns`, or 0. */
+static uint64_t find_point_at(struct cluster *cluster, int64_t date_ns)
+{
+	const struct when w = {PAST_BY_DATE, .value = (uint64_t)MAX(date_ns, 1)};
+	struct past_point p;
+
+	return cluster_ask_point(cluster, &w, &p) == 0 ? p.stamp.index : 0;
+}
+
+uint64_t undo_find_adjacent(const struct undo *u, char key[FS_PATH_BYTES_MAX + 1])
+{
+	const struct history_span *own = &u->part.span;
+	struct part_search s = {u, {.job = u->part.stamp.job}, STALL_NS, .key = key};
+	struct history_query near = {"", .hides_reports = true};
+
+	if (u->part.n == 0)
+		return 0;
+	(void)search_around(&s, find_point_at(u->cluster, own->first_ns - s.reach_ns),
+	                    find_point_at(u->cluster, own->last_ns + s.reach_ns) + 1);
+	if (s.index != 0)
+		return s.index;
+	s = (struct part_search){u, .reach_ns = SOURCE_PAUSE_NS, .key = key};
+	near.from = find_point_at(u->cluster, own->first_ns - s.reach_ns);
+	near.to = find_point_at(u->cluster, own->last_ns + s.reach_ns) + 1;
+	(void)history_read_steps(u->cluster, &near, take_part, &s);
+	return s.index;
+}
