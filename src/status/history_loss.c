@@ -15,7 +15,8 @@ struct history_loss history_loss_of(const struct past_status *st)
 
 	(void)snprintf(loss.what, sizeof(loss.what),
 	               "the command or script of %s has removed or overwritten %s. That is too "
-	               "much for the history, so old contents of these files were not kept",
+	               "much for the history or for a directory's share of it, so some old "
+	               "contents were not kept",
 	               shown_local_date(st->lost_ns).text, shown_size(st->lost_bytes).text);
 	(void)snprintf(loss.command, sizeof(loss.command), "%.63s",
 	               SHELL_LINE("raftctl", "history", "set", "--bytes", bytes.text).text);

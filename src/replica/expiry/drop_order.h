@@ -1,14 +1,14 @@
 /* A *drop order* collects the arguments of one FS_OP_PAST_DROP, which shrinks the history. It lists the *points* (saved
  * states of the tree) to delete, and the *images* (old versions of records) that lose their file contents.
  *
- * The order also reports a user's *job* (a terminal or script) that has replaced more data than the history can hold.
- * `raftctl status` shows that. */
+ * The order also reports a user's *job* (a terminal or script) that has replaced more data than the history can hold
+ * for its directory. `raftctl status` shows that. */
 #ifndef RFS_REPLICA_DROP_ORDER_H
 #define RFS_REPLICA_DROP_ORDER_H
 
 #include "../../store/past.h"
 
-#define LARGE_JOBS 8u
+#define LARGE_JOBS 64u
 
 /* What one log entry removes from the history. Initialize it with zeros. */
 struct drop_order {
@@ -34,8 +34,8 @@ bool drop_order_is_full(const struct drop_order *order);
 bool drop_order_can_empty(const struct store_listed *image);
 /* Add `image`, an old version of a record, to those whose file contents `order` removes from the history.
  *
- * `bytes_max` is the limit for the history's size. If the job (terminal or script) that has replaced `image` uses at
- * least half of that limit, `order` also records how many bytes the job loses, for `raftctl status`. */
+ * `bytes_max` is the space that the history has for the job (terminal or script) that has replaced `image`. If that job
+ * uses at least half of it, `order` also records how many bytes the job loses, for `raftctl status`. */
 void drop_order_add_image(struct drop_order *order, const struct store_listed *image,
                           struct large_jobs *jobs, uint64_t bytes_max);
 struct fs_op drop_order_to_op(const struct drop_order *order); /* the result points into `order` */

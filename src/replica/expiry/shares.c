@@ -223,6 +223,13 @@ bool share_is_exceeded(const struct share *sh, unsigned depth)
 	return true;
 }
 
+uint64_t share_of_parent(const struct share *sh)
+{
+	if (sh->key.name == ITSELF && sh->payer->payer != NULL)
+		sh = sh->payer;
+	return sh->payer->share;
+}
+
 uint64_t share_last_version(const struct share *sh)
 {
 	return sh->last_version;

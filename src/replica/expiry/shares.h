@@ -41,6 +41,9 @@ struct share *shares_find(struct shares *all, struct store *s, const struct stor
 /* Whether the file or directory `sh`, and each directory above it, use more of the history than their shares. Levels of
  * the tree deeper than `depth` are ignored. */
 bool share_is_exceeded(const struct share *sh, unsigned depth);
+/* Returns the share of the directory that contains the file `sh`. For a short-lived file, that is the share of its
+ * sort. */
+uint64_t share_of_parent(const struct share *sh);
 uint64_t share_last_version(const struct share *sh);
 void share_subtract(struct share *sh, uint64_t weight);
 

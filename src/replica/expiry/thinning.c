@@ -70,7 +70,7 @@ struct thinning {
 	/* These fields are valid only during thinning_step(). */
 	struct store *store;
 	struct drop_order *order;
-	uint64_t steps_left;
+	uint64_t steps_left, now_ns;
 };
 
 struct thinning *thinning_new(void)
@@ -118,6 +118,20 @@ static bool is_done(const struct round *r)
 	return shares_weight(r->shares) <= goal - goal / SHARES_SLACK_PART;
 }
 
+static bool is_recent(const struct round *r, uint64_t now_ns)
+{
+	return r->point.until_steady_ns + RECENT_NS >= now_ns;
+}
+
+/* Returns the space against which a job is measured that loses an old version of the file `sh`. A full history loses
+ * its older versions all the time, so only a recent job is measured against the share of its directory. */
+static uint64_t find_space_of_job(const struct thinning *t, const struct share *sh)
+{
+	if (!is_recent(&t->round, t->now_ns))
+		return t->bytes_max;
+	return min_u64(share_of_parent(sh), t->bytes_max);
+}
+
 static void take_image(struct thinning *t, const struct store_listed *image,
                        const struct store_place *place)
 {
@@ -135,7 +149,7 @@ static void take_image(struct thinning *t, const struct store_listed *image,
 	} else if (r->phase == PHASE_EMPTYING && (is_exceeded || is_rest) &&
 	           drop_order_can_empty(image)) {
 		r->emptied = image->at.first;
-		drop_order_add_image(t->order, image, &t->jobs, t->bytes_max);
+		drop_order_add_image(t->order, image, &t->jobs, find_space_of_job(t, sh));
 		share_subtract(sh, image->bytes);
 	}
 }
@@ -163,8 +177,7 @@ static bool may_drop_point(const struct round *r, uint64_t now_ns)
 {
 	if (r->point.has_name || r->point.index == r->newest || r->has_modest || r->follows_modest)
 		return false;
-	return !r->has_last_version || r->is_urgent ||
-	       r->point.until_steady_ns + RECENT_NS < now_ns;
+	return !r->has_last_version || r->is_urgent || !is_recent(r, now_ns);
 }
 
 /* Move on to the first history point after `index`. Returns false if no such point is left to visit. */
@@ -289,6 +302,7 @@ bool thinning_step(struct thinning *t, struct store *s, const struct retention *
 	t->bytes_max = limits->bytes_max;
 	t->store = s;
 	t->order = order;
+	t->now_ns = limits->now_ns;
 	if (r->phase == PHASE_IDLE && !begin_round(t, limits))
 		return false;
 	/* A pass over the history ended in the previous call. The next pass begins only now, after the caller has had
