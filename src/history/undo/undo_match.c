@@ -83,12 +83,13 @@ static void ask_nodes(struct undo *u, struct tree_name *root,
 
 /* ---- finding files that later commands changed and then changed back; such files do not prevent an undo ---- */
 
-/* Whether --touch is given, and the present file `now` differs from its old version only by a newer mtime. An earlier
- * `undo --touch` may have set that mtime, so the file counts as unchanged. */
+/* Whether the present file `now` differs from its old version only by a newer mtime, which an earlier `undo --touch`
+ * may have set. The file then counts as unchanged. With --touch, it does not matter which program set the mtime. */
 static bool is_only_touched(struct undo *u, const struct question *q, const struct tree_file *now)
 {
-	return u->options.touches && q->verdict.likeness == RESTORE_DIFFERS &&
-	       q->verdict.err == 0 && undo_is_only_touched(u, q->point, q->old_ino, &now->attr);
+	return q->verdict.likeness == RESTORE_DIFFERS && q->verdict.err == 0 &&
+	       undo_is_only_touched(u, q->point, q->old_ino, &now->attr) &&
+	       (u->options.touches || undo_is_last_changed_by_raftctl(u, now));
 }
 
 static void ask_if_changed(struct questions *all, struct tree_name *name)

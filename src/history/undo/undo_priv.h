@@ -95,6 +95,7 @@ int undo_fail_changed(struct undo *u, const char *key);
  * the only difference is that `now` has a later mtime. */
 bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
                           const struct fs_attr *now);
+bool undo_is_last_changed_by_raftctl(struct undo *u, const struct tree_file *now);
 /* Whether the present regular file `now` has the same contents as the inode `old_ino` had at the history point `point`.
  * The two files must have the same size. */
 bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,

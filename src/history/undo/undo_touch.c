@@ -76,6 +76,20 @@ bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
 	return undo_has_same_contents(u, point, old_ino, now) && has_same_xattrs(&pair);
 }
 
+static int is_change_of_raftctl(const struct past_change *c, void *version)
+{
+	return c->stamp.index == *(const uint64_t *)version &&
+	       fs_str_cmp(c->stamp.program, FS_STR("raftctl")) == 0;
+}
+
+bool undo_is_last_changed_by_raftctl(struct undo *u, const struct tree_file *now)
+{
+	uint64_t version = now->attr.version;
+	const struct history_query q = {now->names->key, version - 1, .to = version};
+
+	return history_read_steps(u->cluster, &q, is_change_of_raftctl, &version) == 1;
+}
+
 /* ---- touching ---- */
 
 /* Turn the errors that mean "no such file" into 0, because another client may have removed the file meanwhile. */

@@ -85,3 +85,16 @@ def test_undo_of_a_partly_expired_command_needs_skip_missing(env):
         check("--skip-missing" in text_of(cluster.ctl("undo", "log", code=1)), "undo does not name the option")
         check("may be incomplete" in text_of(cluster.ctl("undo", "log", "--skip-missing")), "undo does not warn")
         equal(path.read_text(), "expired\n", "the file")
+
+
+def test_undo_with_touch_does_not_block_an_earlier_undo(env):
+    with env.cluster(1) as cluster:
+        mount, numbers = cluster.mount(), []
+        for value in "1", "2", "3":
+            cluster.ctl("set", "conf", value)
+            numbers.append(json.loads(cluster.ctl("log", "conf", "--json").stdout)[0]["index"])
+        cluster.ctl("undo", numbers[2], "--touch")
+        cluster.ctl("undo", numbers[1])
+        equal((mount / "conf").read_text(), "1", "the file after both undos")
+        os.utime(mount / "conf")
+        check("has changed since" in text_of(cluster.ctl("undo", numbers[0], code=1)), "undo ignores the mtime of another program")
