@@ -71,6 +71,9 @@ struct sync_shell {
 	enum sync_service (*get_service)(void *ctx, enum sync_purpose purpose, struct rfs_err *err);
 	/* Whether the last get_service() found a wrapper with a running part, even if another part was down. */
 	bool (*has_running_part)(void *ctx);
+	/* Whether the last get_service() found a unit that was certainly stopped on request, and not by the reload
+	 * command. */
+	bool (*was_stopped_by_user)(void *ctx);
 	int (*start_service)(void *ctx, struct rfs_err *err);
 	/* Run the user's command for `step` once, if one is configured. On failure, `err` is set to a text such as "the
 	 * health check exited with status 22".

@@ -268,6 +268,15 @@ static bool has_vote(const struct sync_trial *t)
 	return r->turns == 0 || r->health == SYNC_HEALTHY || t->is_very_first;
 }
 
+/* End the test of a unit that was stopped meanwhile. The unit stays down. The version may still have harmed the service,
+ * so the host keeps its slot. */
+static enum sync_verdict give_up_on_stopped_unit(struct sync_trial *t)
+{
+	t->unit = SYNC_SERVICE_IS_STOPPED;
+	sync_health_note(t->local, SYNC_STOPS, t->why.msg);
+	return SYNC_UNDECIDED;
+}
+
 static enum sync_verdict judge_failing_service(struct sync_trial *t)
 {
 	const struct sync_settings *s = t->local->s;
@@ -276,6 +285,8 @@ static enum sync_verdict judge_failing_service(struct sync_trial *t)
 	s->shell->log_health_output(s->ctx);
 	if (is_shutting_down(t, unit))
 		return SYNC_UNDECIDED;
+	if (t->has_taken_reload && s->shell->was_stopped_by_user(s->ctx))
+		return give_up_on_stopped_unit(t);
 	if (has_vote(t) || has_got_worse(t, unit, false))
 		return SYNC_FAILED;
 	(void)rfs_err_prefix(&t->why, "the service was already failing, and still fails");
@@ -314,11 +325,8 @@ static enum sync_verdict judge_failing_canary(struct sync_trial *t, uint64_t age
 	s->shell->log_health_output(s->ctx);
 	if (is_shutting_down(t, unit))
 		return SYNC_UNDECIDED;
-	if (unit == SYNC_SERVICE_IS_STOPPED) {
-		t->unit = unit;
-		sync_health_note(t->local, SYNC_STOPS, t->why.msg);
-		return SYNC_UNDECIDED;
-	}
+	if (unit == SYNC_SERVICE_IS_STOPPED)
+		return give_up_on_stopped_unit(t);
 	sync_health_note_late_failure(t->local, t->health_for_ms + age_ms);
 	return SYNC_FAILED;
 }

@@ -344,6 +344,11 @@ static bool has_reloaded_last(void *syncer)
 	return true;
 }
 
+static bool was_stopped_by_user(void *syncer)
+{
+	return ((const struct syncer *)syncer)->service.is_stopped;
+}
+
 static bool has_running_part(void *syncer)
 {
 	(void)syncer;
@@ -542,6 +547,7 @@ static const struct sync_shell shell = {
         .has_reloaded_last = has_reloaded_last,
         .get_service = get_service,
         .has_running_part = has_running_part,
+        .was_stopped_by_user = was_stopped_by_user,
         .start_service = start_service,
         .run = run_command,
         .log_health_output = do_nothing,

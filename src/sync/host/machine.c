@@ -239,6 +239,11 @@ static bool shell_has_reloaded_last(void *machine)
 	return unit_lock_was_last(&m->steps.lock, m->state.dir);
 }
 
+static bool shell_was_stopped_by_user(void *machine)
+{
+	return steps_was_stopped_by_user(&((const struct machine *)machine)->steps);
+}
+
 static bool shell_has_running_part(void *machine)
 {
 	return ((const struct machine *)machine)->steps.unit.has_running_part;
@@ -348,6 +353,7 @@ const struct sync_shell machine_shell = {
         .has_reloaded_last = shell_has_reloaded_last,
         .get_service = shell_get_service,
         .has_running_part = shell_has_running_part,
+        .was_stopped_by_user = shell_was_stopped_by_user,
         .start_service = shell_start_service,
         .run = shell_run,
         .log_health_output = shell_log_health_output,

@@ -8,7 +8,7 @@
 
 static const char properties[] =
         "Id,LoadState,ActiveState,SubState,Result,Job,NRestarts,Type,RemainAfterExit,ExecStart,"
-        "TriggeredBy,ConsistsOf,PropagatesReloadTo,Wants,WantedBy,RequiredBy,"
+        "BindsTo,TriggeredBy,ConsistsOf,PropagatesReloadTo,Wants,WantedBy,RequiredBy,"
         "ConditionTimestampMonotonic,ExecMainExitTimestampMonotonic,"
         "InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic";
 
@@ -80,6 +80,18 @@ static enum unit_state judge_end(const char *text)
 	return UNIT_FAILED;
 }
 
+/* For a stopped unit: returns unit_status.stop_us. A unit also counts as stopped if a daemon without a main process
+ * dies, if a unit to which it is bound ends, or if a condition prevents its restart. */
+static uint64_t find_requested_stop(const char *text)
+{
+	const uint64_t left_us = find_number(text, "ActiveExitTimestampMonotonic");
+	const bool is_certain = find_number(text, "ExecMainExitTimestampMonotonic") > left_us &&
+	                        find_number(text, "ConditionTimestampMonotonic") < left_us &&
+	                        has_value(text, "BindsTo", "");
+
+	return is_certain ? left_us : 0;
+}
+
 static enum unit_state parse_state(const char *text)
 {
 	const bool is_queued = find_number(text, "Job") != 0;
@@ -106,6 +118,8 @@ static struct unit_status parse_status(const char *text, const char *unit)
 	const struct fs_str id = find_value(text, "Id");
 	struct unit_status status = {parse_state(text), .restarts = find_number(text, "NRestarts")};
 
+	if (status.state == UNIT_STOPPED)
+		status.stop_us = find_requested_stop(text);
 	(void)snprintf(status.id, sizeof(status.id), "%.*s", (int)id.len, id.p);
 	(void)snprintf(status.cause, sizeof(status.cause), "%s", id.len > 0 ? status.id : unit);
 	return status;

@@ -28,6 +28,9 @@ struct unit_status {
 	char cause[UNIT_NAME_BYTES];
 	uint64_t restarts; /* how often systemd has restarted the unit or its parts automatically */
 	bool has_running_part;
+	/* When systemd began to stop the unit on request, on CLOCK_MONOTONIC. 0 if the unit may have ended for another
+	 * reason. */
+	uint64_t stop_us;
 };
 
 /* `unit` may be NULL. The event loop keeps running during the call. */

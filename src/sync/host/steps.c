@@ -244,6 +244,11 @@ enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose, 
 	return SYNC_SERVICE_HAS_FAILED;
 }
 
+bool steps_was_stopped_by_user(const struct steps *s)
+{
+	return s->unit.stop_us / 1000 > s->reloaded_ms;
+}
+
 /* Start `unit`. Run `systemctl reset-failed` first, because systemd refuses to start a unit that has
  * reached its start rate limit. The option --job-mode=fail keeps the unit from starting while the host shuts down. */
 static int start_unit(struct steps *s, const char *unit, struct rfs_err *err)
@@ -288,11 +293,15 @@ int steps_check(struct steps *s, uint64_t version, const struct preview *preview
 
 int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose, struct rfs_err *err)
 {
+	int rc;
+
 	s->has_checked = false;
 	unit_lock_note_reload(&s->lock, s->state->dir);
-	return run_once(&(struct attempt){s, "the reload", s->request->commands[SYNC_RELOAD],
-	                                  version, .purpose = purpose},
-	                err);
+	rc = run_once(&(struct attempt){s, "the reload", s->request->commands[SYNC_RELOAD], version,
+	                                .purpose = purpose},
+	              err);
+	s->reloaded_ms = clock_mono_ms();
+	return rc;
 }
 
 int steps_reload_good(struct steps *s, uint64_t version, bool was_running, struct rfs_err *err)

@@ -17,6 +17,7 @@ struct steps {
 	const struct state_dir *state;
 	struct unit_status unit; /* as last seen */
 	bool was_watched;        /* if so, masking the unit is a way to stop it */
+	uint64_t reloaded_ms;    /* when the last reload command ended */
 	struct unit_lock lock;
 	uint64_t checked_restarts; /* unit.restarts at the last health check */
 	/* After systemd has restarted the crashed service, health checks are treated as failed until this time. */
@@ -42,6 +43,7 @@ int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purp
 void steps_show_health_output(struct steps *s);
 enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose,
                                     struct rfs_err *err);
+bool steps_was_stopped_by_user(const struct steps *s);
 int steps_start_service(struct steps *s, struct rfs_err *err);
 /* Reload the service after an unfinished test, when the local directory has the last good version again. If the service
  * `was_running` before the test, also start its unit if that has failed. A stopped unit stays stopped. */

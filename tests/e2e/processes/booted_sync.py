@@ -213,3 +213,18 @@ def test_two_syncs_of_one_unit_take_turns(env):
         machine.cluster.ctl("set", "other/conf", "bad")
         machine.cluster.ctl("rollout", "wait", "other", code=1)
         machine.cluster.ctl("rollout", "wait", "app")
+
+
+@limit(120)
+def test_a_unit_that_is_stopped_during_its_test_stays_down(env):
+    settings = RESTART + "health = cp /etc/app/conf /run/checked\nhealth-for = 4s\n"
+    with syncing_for(env, {"web.service": DAEMON, "keep.target": "[Unit]\nWants=web.service\n"}, settings,
+                     "systemctl start keep.target") as machine:
+        deploy(machine.cluster, {"conf": "second"})
+        machine.eventually("grep second /run/checked")
+        machine.must("systemctl stop web")
+        wait_result(machine, "broken")
+        machine.must("grep first /etc/app/conf; ! systemctl is-active web")
+        machine.must("systemctl start web")
+        machine.eventually("grep second /etc/app/conf")
+        wait_result(machine, "ok")

@@ -11,6 +11,7 @@ from clusters import with_history
 from harness import check, equal, slow, wait_for
 from limited_rights import restricted
 from questions import says
+from sync_services import RUNNING, HostWithUnit
 from synced import SyncedHost, files_in, has_text, results_of
 
 STEPS = "check", "exec", "health"
@@ -295,3 +296,25 @@ def test_a_new_empty_directory_and_an_acl_do_no_harm(env):
         (app / "conf").unlink()
         host.once()
         equal(files_in(host.dir), {}, "the files of an emptied directory")
+
+
+def test_a_unit_that_is_stopped_during_the_test_does_not_reject_the_version(env):
+    with env.cluster(1) as cluster, HostWithUnit(cluster, "h") as host:
+        def stop_during_test(value, properties):
+            cluster.ctl("set", "app/conf", value)
+            wait_for(lambda: f"health {value}" in host.steps(), 20, f"the test of '{value}'")
+            now_us = time.monotonic_ns() // 1000 + 2000
+            host.set_unit(f"ActiveState=inactive RemainAfterExit=no ActiveExitTimestampMonotonic={now_us} {properties(now_us)}")
+            host.wait_said("is broken")
+
+        cluster.ctl("set", "app/conf", "good")
+        host.args[host.args.index("--health-for") + 1] = "3s"
+        host.start()
+        wait_for(lambda: results_of(cluster) == {"h": "ok"}, 20, "the first version", 0.1)
+        stop_during_test("second", lambda now_us: f"ExecMainExitTimestampMonotonic={now_us + 1}")
+        wait_for(lambda: results_of(cluster) == {"h": "broken"}, 20, "the end of the test", 0.1)
+        host.set_unit(RUNNING)
+        wait_for(lambda: results_of(cluster) == {"h": "ok"} and host.steps()[-1] == "health second", 30, "the second test", 0.1)
+        check("starting the service" not in host.proc.said() and "has failed" not in host.proc.said(), host.proc.said())
+        stop_during_test("third", lambda _: "")  # a daemon without a main process has died
+        host.wait_said("starting the service")
