@@ -16,11 +16,8 @@
 #include "../cluster/pipeline.h"
 #include "plan.h"
 
-/* The most files that one command locks. A session can hold 65,536 locks, and each file needs two. For any further
- * files, the command only checks the cluster's list of locks. */
-#define GUARDED_FILES_MAX 32000u
-#define POLL_MS           20u
-#define END_OF_BYTES      (1ull << 63)
+#define POLL_MS      20u
+#define END_OF_BYTES (1ull << 63)
 
 /* The locks on one file: `n` consecutive entries of a struct lock_list, starting at `at`. */
 struct file_locks {
@@ -137,7 +134,7 @@ static int try_locks(struct plan *plan)
 
 	if (rc != 0)
 		return rc;
-	for (size_t i = 0, n = 0; i < plan->n && n < GUARDED_FILES_MAX; i++) {
+	for (size_t i = 0, n = 0; i < plan->n && n < PLAN_GUARDED_MAX; i++) {
 		struct plan_file *f = &plan->files[i];
 
 		if (!plan_is_guarded(f))

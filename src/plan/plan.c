@@ -45,6 +45,19 @@ void plan_warn_of_removals(struct plan *plan, const char *dir)
 		plan_warn(plan, "this removes %s in %s/", plan_count_removals(plan).text, dir);
 }
 
+static void warn_of_unguarded(struct plan *plan)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; plan->waits_for_locks && i < plan->n; i++)
+		n += plan_is_guarded(&plan->files[i]);
+	if (n > PLAN_GUARDED_MAX)
+		plan_warn(plan,
+		          "%s can lock only %u of the %zu files that it overwrites. Stop the "
+		          "programs that may lock these files meanwhile",
+		          plan->user.command, PLAN_GUARDED_MAX, n);
+}
+
 int plan_review(struct plan *plan, struct failure *f)
 {
 	const struct plan_user *user = &plan->user;
@@ -59,6 +72,7 @@ int plan_review(struct plan *plan, struct failure *f)
 	}
 	if (rc == 0)
 		rc = plan_find_locks(plan);
+	warn_of_unguarded(plan);
 	for (struct plan_file *file = plan->files; file < plan->files + plan->n; file++) {
 		if (file->is_locked || (file->is_blocked && !will_wait))
 			file->hazard =

@@ -75,6 +75,10 @@ static inline bool plan_is_guarded(const struct plan_file *f)
 	return (f->effects & (PLAN_OVERWRITES | PLAN_CHANGES_DATABASE)) != 0;
 }
 
+/* The most files that one command locks. A session can hold 65,536 locks, and each file needs two. For any further
+ * files, the command only checks the cluster's list of locks. */
+#define PLAN_GUARDED_MAX 32000u
+
 struct plan;
 
 /* The user who has started a procedure. Every pointer but `command` may be NULL; the user then agrees to everything. */

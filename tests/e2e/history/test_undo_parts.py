@@ -5,7 +5,7 @@ import os
 import subprocess
 
 from clusters import with_history
-from harness import check, equal
+from harness import check, equal, limit
 from questions import says
 
 
@@ -42,3 +42,14 @@ def test_undo_of_a_job_names_the_rest_of_its_script(env):
         says(c.ctl("undo", "--job", number_of(c, "after")), "changed inner at")
         ctl(f"undo --job {number_of(c, 'inner')}")
         equal([name for name in ("before", "inner", "after") if (mount / name).exists()], [], "the files of the script")
+
+
+@limit(180)
+def test_revert_warns_if_it_cannot_lock_all_files(env):
+    with env.cluster(1) as c:
+        ctl = with_history(c)
+        for value in "old", "newer":
+            for first in range(0, 33000, 1000):
+                ctl("txn -", data="".join(f"set d/{first}/{i} {value}\n" for i in range(1000)).encode())
+            ctl(f"snapshot create {value}")
+        says(c.ctl("revert", "d", "--to", "old", "--dry-run"), "can lock only 32000 of the 33000 files")
