@@ -3,6 +3,7 @@
  * of the history points before and after each change. */
 #include "changes.h"
 
+#include "../../model/past_gaps.h"
 #include "sync_traces.h"
 
 static bool is_hidden(struct cluster *cluster, const struct history_query *q, uint32_t flags,
@@ -22,8 +23,19 @@ static struct fs_op changes_op(const struct history_query *q, uint32_t flags, st
 	struct fs_op op = {FS_OP_PAST_CHANGES, flags,
 	                   .past = {.path = fs_str_of(q->key), .from = q->from, .to = q->to}};
 
-	past_source_put(&op, q->source, room);
+	if (q->off_paths != NULL)
+		past_gaps_put(&op, room);
+	else
+		past_source_put(&op, q->source, room);
 	return op;
+}
+
+static void add_off_path(struct text_list *paths, struct fs_str path)
+{
+	for (size_t i = 0; i < paths->n; i++)
+		if (fs_str_cmp(fs_str_of(paths->at[i]), path) == 0)
+			return;
+	text_list_add(paths, "%.*s", (int)path.len, path.p);
 }
 
 static void send_changes_ahead(struct cluster *cluster, const struct history_query *q,
@@ -50,8 +62,12 @@ static int read_pages(struct cluster *cluster, const struct history_query *q, ui
 			q->preview(p.page, q->preview_ctx);
 		if (is_last != NULL)
 			*is_last = p.call.result.value == 1;
-		while (p.rc == 0 && past_change_next(&p.page, &c))
-			p.rc = is_hidden(cluster, q, flags, &c) ? 0 : cb(&c, ctx);
+		while (p.rc == 0 && past_change_next(&p.page, &c)) {
+			if (q->off_paths != NULL && (c.before.ino | c.after.ino) == 0)
+				add_off_path(q->off_paths, c.path);
+			else if (!is_hidden(cluster, q, flags, &c))
+				p.rc = cb(&c, ctx);
+		}
 		if (q->n_pages != NULL)
 			++*q->n_pages;
 	}

@@ -5,6 +5,7 @@
 
 #include "../../cluster/points.h"
 #include "../../model/past_source.h"
+#include "../../model/text_list.h"
 #include "groups.h"
 
 struct history_query {
@@ -16,7 +17,10 @@ struct history_query {
 	/* If not NULL, history_read_groups() reports only these commands, as a single group. */
 	const struct history_choice *choice;
 	struct past_source source; /* the nodes may omit changes by other jobs or commands */
-	uint64_t *n_pages;         /* if not NULL, incremented for each page that is read */
+	/* If not NULL, gets the paths whose history was off between two of the points that are read. Not for
+	 * history_read_changes() or history_read_covered(), and not together with `source`. */
+	struct text_list *off_paths;
+	uint64_t *n_pages; /* if not NULL, incremented for each page that is read */
 	/* If not 0, history_read_groups() reads only this many points with changes. The groups may then be
 	 * incomplete. */
 	size_t points_max;

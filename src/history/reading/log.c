@@ -294,13 +294,14 @@ int history_log_set_until(struct history_log *log, struct when until)
 	return find_bound(log->cluster, &until, &log->to);
 }
 
-static struct history_query query_of_log(const struct history_log *log)
+static struct history_query query_of_log(struct history_log *log)
 {
 	return (struct history_query){log->key, log->from, log->to,
-	                              .has_scratch = log->form == HISTORY_LOG_ALL};
+	                              .has_scratch = log->form == HISTORY_LOG_ALL,
+	                              .off_paths = &log->off_paths};
 }
 
-void history_log_read_ahead(const struct history_log *log)
+void history_log_read_ahead(struct history_log *log)
 {
 	const struct history_query q = query_of_log(log);
 

@@ -2,6 +2,7 @@
 #ifndef RFS_HISTORY_READING_LOG_H
 #define RFS_HISTORY_READING_LOG_H
 
+#include "../../model/text_list.h"
 #include "listing.h"
 
 enum history_log_form {
@@ -46,6 +47,8 @@ struct history_log {
 	void *ctx;
 
 	bool is_cut; /* the result: `commands_max` was reached */
+	/* The result: the paths whose history was off for a part of the listed time. The caller frees it. */
+	struct text_list off_paths;
 };
 
 /* Set log->from and log->since_ns, or log->to. `since` may lie before the beginning of the history. Errors: those of
@@ -53,7 +56,7 @@ struct history_log {
 int history_log_set_since(struct history_log *log, struct when since);
 int history_log_set_until(struct history_log *log, struct when until);
 /* Send the first requests of history_log_read() in advance (see cluster_send_ahead()). */
-void history_log_read_ahead(const struct history_log *log);
+void history_log_read_ahead(struct history_log *log);
 /* Pass the commands to the callbacks, the newest first. Errors: -ENOENT if the key exists neither now nor in the
  * history, those of the callbacks, and those of cluster_wait(). */
 int history_log_read(struct history_log *log);

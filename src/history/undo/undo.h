@@ -69,6 +69,8 @@ struct undo {
 	enum history_loss loss;
 	/* The directories at, above or below `key` whose history is off. The command may have changed them too. */
 	struct text_list off_dirs;
+	/* The paths at or below `key` whose history is on, but was off at some time since the command began. */
+	struct text_list former_off_paths;
 
 	/* ---- the files ---- */
 	/* The directory that `raftctl revert` restores. NULL for an undo, and for the revert of a single file. */

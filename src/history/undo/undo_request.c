@@ -11,6 +11,7 @@
 #include "../../cluster/pipeline.h"
 #include "../../model/key_table.h"
 #include "../../model/shown.h"
+#include "../settings.h"
 #include "undo_priv.h"
 
 /* ---- changes of other commands ---- */
@@ -127,6 +128,31 @@ static void list_off_dirs(struct undo *u)
 		if (dir->history == PAST_OFF &&
 		    (key_path_is_within(dir->path, key) || key_path_is_within(key, dir->path)))
 			text_list_add(&u->off_dirs, "%.*s", (int)dir->path.len, dir->path.p);
+}
+
+static int ignore_change(const struct past_change *c, void *ctx)
+{
+	(void)c;
+	(void)ctx;
+	return 0;
+}
+
+/* The same for the directories whose history is on again. Only the history shows these, so this search is skipped if
+ * no directory has ever had settings of its own. */
+static int list_former_off_paths(struct undo *u)
+{
+	const struct access_table *t = u->rights.table;
+	struct text_list paths = {0};
+	const struct history_query q = {u->key != NULL ? u->key : "", u->part.from, PAST_NOW,
+	                                .off_paths = &paths};
+	const int rc =
+	        t->last_zone != 0 ? history_read_steps(u->cluster, &q, ignore_change, NULL) : 0;
+
+	for (size_t i = 0; i < paths.n; i++)
+		if (history_find_off_dir(t, paths.at[i]) == NULL)
+			text_list_add(&u->former_off_paths, "%s", paths.at[i]);
+	text_list_free(&paths);
+	return rc == 0 ? 0 : cluster_explain_history(u->cluster, q.key, rc, false, &u->failure);
 }
 
 /* ---- building the old and the present tree (undo.h) ---- */
@@ -368,6 +394,8 @@ int undo_read_changes(struct undo *u)
 	if (u->gap.changes_scratch)
 		add_scratch_files(u);
 	list_off_dirs(u);
+	if ((rc = list_former_off_paths(u)) != 0)
+		return rc;
 	add_lines(u, &u->part, false);
 	add_lines(u, &u->undos, true);
 	if (u->key != NULL)

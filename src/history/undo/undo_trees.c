@@ -309,6 +309,7 @@ void undo_end(struct undo *u)
 		free(u->skips[i].key);
 	free(u->skips);
 	text_list_free(&u->off_dirs);
+	text_list_free(&u->former_off_paths);
 	history_found_free(&u->part);
 	history_found_free(&u->all);
 	history_found_free(&u->undos);

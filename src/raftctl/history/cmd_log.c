@@ -244,6 +244,8 @@ static int log_run(struct ctl *ctl)
 	if ((rc = history_log_read(&log)) == 0)
 		rc = print_omitted(&l);
 	buf_free(&l.omitted_line);
+	ctl_warn_of_former_off_paths(ctl, &log.off_paths);
+	text_list_free(&log.off_paths);
 	if (l.err.code != 0)
 		return ctl_error(ctl, CTL_NO, "%s", l.err.msg);
 	if (rc == -ENOENT)

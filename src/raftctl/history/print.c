@@ -71,3 +71,19 @@ int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key)
 	own_rights_free(&rights);
 	return CTL_DONE;
 }
+
+void ctl_warn_of_former_off_paths(struct ctl *ctl, const struct text_list *paths)
+{
+	struct own_rights rights;
+
+	if (paths->n == 0 || own_rights_get(ctl->cluster, &rights) != 0)
+		return;
+	for (size_t i = 0; i < paths->n; i++)
+		if (history_find_off_dir(rights.table, paths->at[i]) == NULL)
+			ctl_warn(ctl,
+			         "%s: the history was off here for some time, so the changes of "
+			         "that "
+			         "time are missing",
+			         paths->at[i]);
+	own_rights_free(&rights);
+}

@@ -15,5 +15,7 @@ int ctl_print_item(struct ctl *ctl, json_t *item, uint64_t number);
 json_t *ctl_line_json(const struct history_line *line);
 /* Print on standard error in which directories at, above or below `key` the history is off. Returns an exit code. */
 int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key);
+/* Print on standard error that the history was off in `paths`, except for those in which it still is. */
+void ctl_warn_of_former_off_paths(struct ctl *ctl, const struct text_list *paths);
 
 #endif

@@ -46,16 +46,22 @@ static struct skip_reason reason_of(int why)
 	return (struct skip_reason){"not_kept", "its old contents were not kept"};
 }
 
+static void append_keys(json_t *list, const struct text_list *keys)
+{
+	for (size_t i = 0; i < keys->n; i++) {
+		json_t *o = json_object();
+
+		ctl_json_set_bytes(o, "key", keys->at[i], strlen(keys->at[i]));
+		(void)json_array_append_new(list, o);
+	}
+}
+
 static json_t *list_off_dirs(const struct undo *u)
 {
 	json_t *list = json_array();
 
-	for (size_t i = 0; i < u->off_dirs.n; i++) {
-		json_t *o = json_object();
-
-		ctl_json_set_bytes(o, "key", u->off_dirs.at[i], strlen(u->off_dirs.at[i]));
-		(void)json_array_append_new(list, o);
-	}
+	append_keys(list, &u->off_dirs);
+	append_keys(list, &u->former_off_paths);
 	return list;
 }
 
@@ -83,7 +89,7 @@ static void print_json(const struct restoring *r)
 	              skipped);
 	ctl_json_set_nonzero(o, "index", r->u.plan.index);
 	ctl_put_risks(o, &r->u.plan);
-	if (r->u.off_dirs.n > 0)
+	if (r->u.off_dirs.n + r->u.former_off_paths.n > 0)
 		(void)json_object_set_new(o, "history_off", list_off_dirs(&r->u));
 	if (r->who != NULL)
 		ctl_json_set_bytes(o, "by", r->who, strlen(r->who));
@@ -139,7 +145,8 @@ static void print_text(const struct restoring *r)
 static size_t count_fitting_steps(const struct restoring *r)
 {
 	const struct undo *u = &r->u;
-	size_t rows = r->ask_rows + WARNING_ROWS * (u->n_skips + (u->off_dirs.n > 0)), n = 0;
+	const size_t n_warnings = u->n_skips + (u->off_dirs.n > 0) + u->former_off_paths.n;
+	size_t rows = r->ask_rows + WARNING_ROWS * n_warnings, n = 0;
 
 	for (size_t i = 0; i < u->plan.n; i++)
 		if (u->plan.files[i].loss != NULL || u->plan.files[i].is_locked)
@@ -185,6 +192,11 @@ static void print_off_dirs(const struct restoring *r)
 		         "'raftctl history' lists these directories",
 		         dirs->at[0],
 		         text_count(dirs->n - 1, "other directory", "other directories").text);
+	for (size_t i = 0; i < r->u.former_off_paths.n; i++)
+		ctl_warn(r->ctl,
+		         "the history was off in %s for some time, so the changes of that time are "
+		         "not undone",
+		         r->u.former_off_paths.at[i]);
 }
 
 static void print_blocked_files(const struct ctl *ctl, const struct plan *plan)

@@ -23,6 +23,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include "../../model/key_table.h"
+#include "../../model/past_gaps.h"
 #include "../records/authors.h"
 #include "covered.h"
 #include "tags.h"
@@ -43,6 +44,7 @@ struct comparison {
 	/* Compare each history point with the next one, as for `raftctl log`, and not only the first with the last. */
 	bool is_log;
 	bool lists_covered;
+	bool lists_gaps;           /* see past_gaps_put() */
 	struct past_source source; /* report only the changes of this job or command */
 	/* Several log entries have changed files between the two history points, so a later change may hide an earlier
 	 * one. */
@@ -200,6 +202,14 @@ static void put_cancelled(struct comparison *c, uint64_t dir, const struct recor
 	put_covered(c, image, &last, &out);
 	if (out.is_sampled)
 		past_change_put(&c->s->out, &out);
+}
+
+/* Report that the history of `path` was off in one of the two trees. */
+static void put_gap(struct comparison *c, struct fs_str path)
+{
+	if (c->lists_gaps && access_level_of_path(c->s->view, path) >= ACCESS_READ)
+		past_change_put(&c->s->out, &(struct past_change){c->from.point, c->to.point, path,
+		                                                  .old_path = path});
 }
 
 static void put_change(struct comparison *c, const struct record_image *image)
@@ -388,6 +398,16 @@ static void put_under_further_names(struct comparison *c, const struct record_im
 	store_past_walk_close(&w);
 }
 
+/* Report the directory c->after if its history was turned on or off. */
+static void put_gap_of_dir(struct comparison *c)
+{
+	struct past_tree *kept = c->after.n.is_unkept ? &c->from : &c->to;
+
+	if (c->lists_gaps && c->before.n.is_unkept != c->after.n.is_unkept &&
+	    store_past_dir_path(kept, c->after.n.attr.ino) == 0)
+		put_gap(c, kept->dir_path.text);
+}
+
 static void compare_inode(struct comparison *c, uint64_t ino, const struct record_image *image)
 {
 	const struct store_inode *n = &c->after.n;
@@ -400,6 +420,7 @@ static void compare_inode(struct comparison *c, uint64_t ino, const struct recor
 	if ((has_one_name && !compares_dir(c, n->parent)) ||
 	    store_past_inode(&c->from, ino, &c->before) != 0)
 		return;
+	put_gap_of_dir(c);
 	if (!has_changed(c)) {
 		if (has_one_name && !n->has_new_names)
 			put_cancelled(c, n->parent, image, store_stamp_of_inode(n));
@@ -480,6 +501,8 @@ static bool load_filter(struct comparison *c, struct past_tree *t, struct past_i
 
 	if (rc != 0)
 		out->n.attr.ino = 0;
+	if (rc == RFS_ENOTKEPT || (rc == 0 && out->n.is_unkept))
+		put_gap(c, c->filter);
 	return rc != RFS_ENOTKEPT && rc != STORE_FAILED;
 }
 
@@ -725,6 +748,7 @@ int store_past_changes(struct store *s, const struct fs_op *op)
 
 	if (rc != 0)
 		return rc;
+	c.lists_gaps = c.is_log && !c.lists_covered && op->past.points_len == PAST_GAPS_BYTES;
 	(void)buf_reserve(&s->out, PAST_CURSOR_BYTES);
 	s->out.len = PAST_CURSOR_BYTES;
 	if (c.is_log)

@@ -133,3 +133,28 @@ def test_the_mode_metadata_keeps_what_was_removed_before(env):
         ctl("history metadata --yes")
         ctl("destroy unrelated --yes")  # waits until the removed files are freed
         check(c.ctl("get", "file", "--at", "s").stdout == data, "the old contents differ")
+
+
+def test_a_time_without_history_is_named_after_the_history_is_on_again(env):
+    with env.cluster(1) as c:
+        ctl, mount = with_history(c), c.mount()
+        for mode in "on", "inherit":
+            app, cache = f"{mode}/app", f"{mode}/app/cache"
+            set_many(ctl, [f"{app}/conf", f"{cache}/gone", f"{cache}/changed", f"{cache}/sub/file", f"{mode}/web"])
+            ctl(f"snapshot create before-{mode}")
+            ctl(f"history off {cache} --yes")
+            shell(mount, f"cd {cache}; echo 1 | tee changed new sub/file > /dev/null; rm ../conf gone")
+            number = json.loads(c.ctl("log", f"{app}/conf", "--json").stdout)[0]["index"]
+            ctl(f"snapshot create during-{mode}")
+            ctl(f"history {mode} {cache}")
+            ctl(f"set {mode}/web later")
+            for operand in app, number:
+                done = c.ctl("undo", operand, "--dry-run", "--json")
+                says(done, f"history was off in {cache}")
+                equal(json.loads(done.stdout)["history_off"], [{"key": cache}], "the directories")
+            for key in "/", app, cache, *(f"{cache}/{name}" for name in ("gone", "changed", "new", "sub")):
+                says(c.ctl("log", key), "the history was off here")
+            for point in "before", "during":
+                says(c.ctl("revert", app, "--to", f"{point}-{mode}", code=1), f"cannot restore {cache}")
+            is_silent(c, f"log {app}/conf", f"log {mode}/web")
+            check("was off" not in text_of(c.ctl("undo", f"{mode}/web", "--dry-run")), "undo names an unrelated directory")
