@@ -78,20 +78,43 @@ static int check_links(struct cluster *cluster, const struct member *m)
 	return rc == 0 && now.attr.ctime_ns == m->attr.ctime_ns ? -EXDEV : rc;
 }
 
+/* Returns -ESTALE if a directory has changed since it was found. The listings may then have missed some names. */
+static int check_dirs_unchanged(struct cluster *cluster, const struct member *all)
+{
+	struct fs_result now;
+	int rc = 0;
+
+	for (const struct member *m = all; m != NULL && rc == 0; m = m->hh.next) {
+		if (!S_ISDIR(m->attr.mode))
+			continue;
+		rc = cluster_ask(cluster, &(struct fs_op){FS_OP_GETATTR, .ino = m->attr.ino}, &now);
+		if (rc == 0 && now.attr.version != m->attr.version)
+			rc = -ESTALE;
+	}
+	return rc;
+}
+
 static int check_tree(struct cluster *cluster, const struct access_table *t, uint64_t top)
 {
 	struct member *all = NULL;
-	int rc = 0;
+	struct fs_result found;
+	int rc = cluster_ask(cluster, &(struct fs_op){FS_OP_GETATTR, .ino = top}, &found);
 
-	add_name(&all, &(struct fs_attr){.ino = top, .mode = S_IFDIR});
+	if (rc == 0)
+		add_name(&all, &found.attr);
 	/* add_children() appends the inodes that it finds, so this loop reaches them too. */
 	for (const struct member *m = all; m != NULL && rc == 0; m = m->hh.next)
 		if (S_ISDIR(m->attr.mode))
 			rc = add_children(cluster, t, m->attr.ino, &all);
 	for (const struct member *m = all; m != NULL && rc == 0; m = m->hh.next)
 		rc = check_links(cluster, m);
+	if (rc == -EXDEV || rc == -E2BIG) {
+		const int doubt = check_dirs_unchanged(cluster, all);
+
+		rc = doubt != 0 ? doubt : rc;
+	}
 	free_members(all);
-	/* -ENOENT and -ESTALE only mean that the tree changed during the check, so ignore them. */
+	/* -ENOENT and -ESTALE only mean that the tree changed during the check, so the cluster must decide. */
 	return rc == -ENOENT || rc == -ESTALE ? 0 : rc;
 }
 
