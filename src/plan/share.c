@@ -4,12 +4,16 @@
  * The estimate follows the nodes' rule (src/replica/expiry/shares.h): each directory divides its space equally among
  * its files and subdirectories. The nodes report the usage only per directory. So here, all files of one directory
  * together get one part. */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../base/hash.h"
 #include "../base/mem.h"
 #include "../base/minmax.h"
 #include "plan.h"
+
+/* The time to read the usage grows with the history, so the estimate reads only for this long. */
+#define READING_MS 3000u
 
 /* A file or directory that competes for space in the history with the files that the command will change. If these
  * files are in a/b, examples are a/c and d. */
@@ -84,16 +88,32 @@ static struct fs_str find_common_dir(const struct plan *plan)
 	return dir;
 }
 
+/* If time runs out, the unread part of the history counts as one more directory in the root, which takes all the space
+ * that it can get. */
+static struct rival *read_rivals(struct cluster *cluster, struct fs_str own, uint64_t limit)
+{
+	const uint64_t deadline_ms = cluster_now_ms(cluster) + READING_MS;
+	struct cluster_pages pages = {.op.kind = FS_OP_PAST_USAGE};
+	struct rival *rivals = NULL;
+	struct fs_quota usage;
+
+	while (cluster_next_page(cluster, &pages)) {
+		while (fs_quota_next(&pages.page, &usage))
+			add_usage(&rivals, own, &usage);
+		if (pages.call.result.value != 1 && cluster_now_ms(cluster) >= deadline_ms) {
+			add_usage(&rivals, own, &(struct fs_quota){.bytes = limit});
+			pages.rc = -ETIMEDOUT;
+		}
+	}
+	return rivals;
+}
+
 uint64_t plan_estimate_share(const struct plan *plan, uint64_t limit)
 {
 	const struct fs_str own = find_common_dir(plan);
-	struct cluster_pages pages = {.op.kind = FS_OP_PAST_USAGE};
-	struct rival *rivals = NULL, *r, *next;
-	struct fs_quota usage;
+	struct rival *rivals = own.len > 0 ? read_rivals(plan->cluster, own, limit) : NULL, *r,
+	             *next;
 
-	while (own.len > 0 && cluster_next_page(plan->cluster, &pages))
-		while (fs_quota_next(&pages.page, &usage))
-			add_usage(&rivals, own, &usage);
 	for (uint32_t i = 0; i < own.len; i++)
 		if (i == 0 || own.p[i] == '/')
 			limit = divide(rivals, i, limit);
