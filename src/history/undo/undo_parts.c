@@ -1,8 +1,12 @@
 /* The history can show one command or script as several. This file finds the parts that an undo leaves out. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/param.h>
+#include "../../base/mem.h"
 #include "../../base/units.h"
+#include "../../cluster/pipeline.h"
 #include "../../cluster/protocol.h"
 #include "../../model/deploy.h"
 #include "../reading/links.h"
@@ -113,6 +117,50 @@ int undo_warn_of_other_parts(struct undo *u)
 	          "the history shows this command in several parts, and undo covers only one. "
 	          "Another part changed %s at index %" PRIu64 ". Undo that index too",
 	          key, s.index);
+	return 0;
+}
+
+static int take_if_named(void *is_named, struct cluster_call *call)
+{
+	const int rc = call->result.err;
+
+	*(bool *)is_named = rc == 0 && call->result.attr.nlink > 0;
+	return cluster_is_unanswered(rc) || rc == -EINTR ? rc : 0;
+}
+
+static bool is_new_and_missing(const struct undo *u, const struct history_line *line)
+{
+	return line->verb == HISTORY_CREATED && !deploy_spares(&line->after) &&
+	       (S_ISDIR(line->after.mode) || line->after.nlink == 1) &&
+	       trees_find_path(u->trees.present.root, fs_str_of(line->path)) == NULL;
+}
+
+int undo_warn_of_moved_files(struct undo *u)
+{
+	const struct history_found *g = &u->part;
+	bool *is_named = mem_calloc(g->n + 1, sizeof(bool));
+	struct pipeline p = {.cluster = u->cluster};
+	size_t n = 0, example = 0;
+
+	for (size_t i = 0; i < g->n; i++)
+		if (is_new_and_missing(u, &g->lines[i]))
+			(void)pipeline_send(
+			        &p, &(struct fs_op){FS_OP_GETATTR, .ino = g->lines[i].after.ino},
+			        take_if_named, &is_named[i]);
+	(void)pipeline_drain(&p);
+	for (size_t i = 0; i < g->n; i++)
+		if (is_named[i] && n++ == 0)
+			example = i;
+	free(is_named);
+	if (p.rc != 0)
+		return cluster_explain_history(u->cluster, "history", p.rc, false, &u->failure);
+	if (n == 0)
+		return 0;
+	(void)progress_end(u->plan.user.progress);
+	plan_warn(&u->plan,
+	          "undo does not remove new files that another command has moved (%zu), such as "
+	          "the former %s",
+	          n, g->lines[example].path);
 	return 0;
 }
 

@@ -78,6 +78,8 @@ void undo_skip(struct undo *u, const char *key, int why);
 
 /* Warn if the command has made changes at or below u->key that u->part lacks. */
 int undo_warn_of_other_parts(struct undo *u);
+/* Warn if files that u->part has created now exist under other names. The present tree must be complete. */
+int undo_warn_of_moved_files(struct undo *u);
 
 /* ---- undo_match.c and undo_check.c ---- */
 

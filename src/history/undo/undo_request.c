@@ -403,5 +403,5 @@ int undo_read_changes(struct undo *u)
 	note_lost_files(u, &u->part, &u->undos);
 	undo_list_dirs(u, u->trees.present.root, must_list, compare_with_then);
 	undo_list_tree(u, u->trees.wanted.root);
-	return u->failure.code;
+	return u->failure.code != 0 ? u->failure.code : undo_warn_of_moved_files(u);
 }

@@ -30,6 +30,16 @@ def test_undo_warns_if_another_command_wrote_in_between(env):
         check("covers only the changes after" in str(warnings), f"the warnings are {warnings}")
 
 
+def test_undo_warns_if_a_new_file_has_moved(env):
+    with env.cluster(1) as c:
+        ctl, mount = with_history(c), c.mount()
+        in_script(mount, "touch stays moves vanishes")
+        number = number_of(c, "stays")
+        in_script(mount, "mv moves moved; rm vanishes")
+        warnings = ctl.json(f"undo {number}")["warnings"]
+        check("has moved (1), such as the former moves" in str(warnings), f"the warnings are {warnings}")
+
+
 def test_undo_of_a_job_names_the_rest_of_its_script(env):
     with env.cluster(1) as c:
         ctl, mount = with_history(c), c.mount()
