@@ -17,6 +17,8 @@
 #include "host_backup_policy.h"
 
 #define KEY_SHOWN_BYTES 100u
+/* The settings of a host that has left its cluster without deleting its data. A restore uses them again. */
+#define LEFT_PLAN_FILE BACKUP_PLAN_FILE ".left"
 
 /* ---- the options ---- */
 
@@ -304,7 +306,8 @@ int host_backups_switch(const struct host *h, const struct backup_choices *c, bo
 	struct backup_plan plan;
 	int rc = host_backups_load(h, &plan, err);
 
-	if (!on || plan.enabled_s == 0)
+	/* A host that is being set up has no backup of its new cluster, so none is overdue yet. */
+	if (!on || plan.enabled_s == 0 || h->state != HOST_READY)
 		plan.enabled_s = on ? clock_real_ns() / 1000000000u : 0;
 	if (rc == 0 && c->for_cluster)
 		rc = host_policy_fetch(h, h->timeout_ms, &policy, err);
@@ -340,22 +343,54 @@ static void enable_timer_again(const struct host *h)
 	buf_free(&plan.recipients);
 }
 
-void host_backups_set_up(const struct host *h, const struct backup_choices *c)
+static void switch_or_warn(const struct host *h, const struct backup_choices *c, bool on)
 {
-	const bool on = !c->no_backups;
 	struct rfs_err err = {0};
-	char path[PATH_MAX];
 
-	if (!host_has_data(h))
-		return;
-	if (on && !backup_choices_have_settings(c) &&
-	    access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
-		enable_timer_again(h);
-	else if (host_backups_switch(h, c, on, false, &err) != 0)
+	if (host_backups_switch(h, c, on, false, &err) != 0)
 		dialog_report(h->dialog,
 		              "warning: cannot set up the daily backups: %s. To try again, run "
 		              "'%s' with your options",
 		              err.msg, SHELL_LINE("raftctl", "backups", on ? "on" : "off").text);
+}
+
+/* Continue with the settings that the host had before `raftctl leave`. The new cluster deletes and overwrites no backup or
+ * copy of the old one, because their file names differ in the cluster's name or id (backup_dir.h). */
+static void set_up_after_restore(const struct host *h, const struct backup_choices *c)
+{
+	char left[PATH_MAX], path[PATH_MAX];
+	struct backup_plan plan;
+	bool was_off;
+
+	if (rename(host_config_path(h, LEFT_PLAN_FILE, left),
+	           host_config_path(h, BACKUP_PLAN_FILE, path)) == 0)
+		dialog_report(h->dialog, "this host keeps its earlier backup settings");
+	was_off = host_backups_load(h, &plan, &(struct rfs_err){0}) == 0 &&
+	          access(path, F_OK) == 0 && plan.enabled_s == 0;
+	buf_free(&plan.recipients);
+	switch_or_warn(h, c, !c->no_backups && (!was_off || backup_choices_have_settings(c)));
+	if (plan.target.remote[0] == '\0')
+		dialog_report(h->dialog,
+		              "this host does not copy its backups off-site, and no alert reports "
+		              "that. To copy them, run: raftctl backups on --copy-to NAME:PATH");
+}
+
+void host_backups_set_up(const struct host *h, const struct backup_choices *c)
+{
+	char path[PATH_MAX];
+
+	if (h->choices.backup != NULL && h->state != HOST_READY) {
+		set_up_after_restore(h, c);
+		return;
+	}
+	(void)unlink(host_config_path(h, LEFT_PLAN_FILE, path));
+	if (!host_has_data(h))
+		return;
+	if (!c->no_backups && !backup_choices_have_settings(c) &&
+	    access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
+		enable_timer_again(h);
+	else
+		switch_or_warn(h, c, !c->no_backups);
 }
 
 /* Tell the user that the backups in `dir` stay. Add `dir` to the list in kept_backups.h, so that commands still find
@@ -380,7 +415,7 @@ void host_backups_remove(const struct host *h)
 {
 	struct backup_plan plan;
 	struct rfs_err ignored;
-	char path[PATH_MAX];
+	char path[PATH_MAX], left[PATH_MAX];
 
 	if (!host_has_data(h))
 		return;
@@ -395,6 +430,9 @@ void host_backups_remove(const struct host *h)
 	    access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		keep_backups(h, plan.dir);
 	buf_free(&plan.recipients);
+	if (h->state == HOST_ABANDONED)
+		(void)rename(host_config_path(h, BACKUP_PLAN_FILE, path),
+		             host_config_path(h, LEFT_PLAN_FILE, left));
 	(void)unlink(host_config_path(h, BACKUP_PLAN_FILE, path));
 	(void)unlink(host_config_path(h, BACKUP_POLICY_FILE, path));
 }

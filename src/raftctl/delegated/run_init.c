@@ -30,10 +30,6 @@ static int restore_data(const struct host *h, void *ctl, struct rfs_err *err)
 	if (rc != 0)
 		return rc;
 	dialog_report(h->dialog, "restored the files from %s", in.path);
-	if (rclone_is_remote(backup))
-		dialog_report(h->dialog,
-		              "this host does not copy its own backups yet. Run: raftctl backups "
-		              "on --copy-to NAME:PATH");
 	dialog_report(h->dialog, "certificates of the old cluster are not valid here: run 'raftctl "
 	                         "rejoin' on its hosts, which saves any newer data, "
 	                         "and run 'raftctl cert create' again for its services");

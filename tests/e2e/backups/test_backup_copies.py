@@ -5,7 +5,7 @@ import os
 import shutil
 import socket
 
-from backup_tools import back_up, ctl, metrics, new_key, report
+from backup_tools import back_up, backdate, ctl, metrics, new_key, report
 from commands import says
 from harness import Proc, check, equal, free_ports, limit, program, slow
 from managed import ManagedCluster
@@ -96,6 +96,42 @@ def test_a_cluster_is_restored_from_the_copy(env):
         b = cluster.host("b").init("--restore", "far:my site", "--identity", key, "--rclone-config", config)
         equal((b / "color").read_text(), "blue", "the restored file")
         says(b.said(), ", encrypted; the newest 2")
+
+
+@limit(120)
+def test_a_restore_keeps_the_settings_of_its_host_and_the_old_copies(env):
+    (key, public), far, near = new_key(env, "key"), env.dir / "far", env.dir / "near"
+    config = define_remote(env, type="alias", remote=far)
+
+    def leave():
+        a.ctl("leave", "--force", "--yes")
+        a.proc.wait(30)
+
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init("--cluster-name", "prod", "--backup-dir", near, "--backup-keep", 1, "--encrypt-to", public)
+        a.ctl("backups", "on", "--copy-to", "far:", "--rclone-config", config)
+        old = back_up(a)
+        contents = old.read_bytes()
+        backdate(a, 9)
+        leave()
+        a.init("--restore", old, "--identity", key, "--cluster-name", "prod")
+        says(a.said(), "this host copies each backup to far:")
+        says(a.ctl("status"), "backup copy: none yet")
+        equal(report(a, 1)["overdue"], False, "whether the first backup of the new cluster is overdue")
+        back_up(a)
+        new = back_up(a)
+        for place in near, far:
+            equal(sorted(os.listdir(place)), sorted([old.name, new.name]), f"the files in {place}")
+            equal((place / old.name).read_bytes(), contents, "the restored backup")
+        says(new.name, r"\.age$")
+
+        a.ctl("backups", "off")
+        leave()
+        says(a.init("--restore", new, "--identity", key).said(), "daily backups are off")
+        leave()
+        says(a.init().said(), "not encrypted; the newest 7")  # another cluster starts with the defaults
+        leave()
+        says(a.init("--restore", new, "--identity", key).said(), "does not copy its backups off-site")
 
 
 def check_hanging_target(env, a):

@@ -56,6 +56,7 @@ def test_latest_finds_the_backups_of_a_host_that_has_left(env):
             a.ctl("backups", "now")
             leave(a, "--force")
             equal(a.init("--restore", "latest").ctl("get", "color"), color, "the restored value")
+            a.ctl("backups", "on", "--backup-dir", a.data / "backups")
         a.stop()
         shutil.copytree(a.data / "backups", env.dir / "var/lib/raftfs/backups")
         done = run(["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /var && exec "$1" check latest', env.dir / "var",
