@@ -354,7 +354,7 @@ static void report_former_member(struct diagnosis *d, const struct node_facts *n
 		return;
 	}
 	advise_before_adding(d, node);
-	ADVISE(d, STEP_ADD_OR_STOP_NODE);
+	ADVISE(d, STEP_ADD_OR_STOP_NODE, .node = node->at.id);
 }
 
 /* Detect that `raftctl recover` has excluded node `id`, which has data and still considers itself a member. Returns the

@@ -30,7 +30,7 @@ static const struct precondition {
         {STEP_REBUILD, "rebuild the node", refusal_of_rebuild},
         {STEP_REBUILD, "rebuild the node", refusal_of_own_node},
         {STEP_REBUILD_THERE, "rebuild the node", refusal_of_rebuild},
-        {STEP_ADD_OR_STOP_NODE, "add the node", NULL},
+        {STEP_ADD_OR_STOP_NODE, "add the node", refusal_of_own_node},
         {STEP_REMOVE_MEMBER, "remove the node", refusal_of_removal},
         {STEP_JOIN_NEW_HOST, "replace the host", refusal_of_removal},
         {STEP_MERGE, "merge the changes", NULL},
