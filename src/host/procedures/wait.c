@@ -106,6 +106,12 @@ int host_wait_for_vote(const struct host *h, struct rfs_err *err)
 		              view.other_voters + !view.stays_learner);
 	if (rc != RFS_ENOQUORUM)
 		return rc;
+	if (view.node_version_max != 0 && view.node_version_max < view.cluster_version)
+		return rfs_err_set(err, RFS_ENOQUORUM,
+		                   "the cluster uses protocol version %u, but the running node %llu "
+		                   "supports only %u. Upgrade this host, remove protocol_version_max "
+		                   "from its cluster file, and restart raftfs on it",
+		                   view.cluster_version, ull(h->id), view.node_version_max);
 	return rfs_err_set(err, RFS_ENOQUORUM,
 	                   "node %llu receives no data from a leader. Check that the other "
 	                   "nodes run, and that no firewall blocks their connections to %s",

@@ -94,6 +94,7 @@ static void summarize_members(const struct wire_status *st, raft_id id,
 {
 	view->is_settled = !st->conf_joint && st->conf_index <= st->commit;
 	view->leader_commit = st->commit;
+	view->cluster_version = st->protocol_version;
 	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++) {
 		if (m->id == id) {
 			view->is_member = true;
@@ -128,6 +129,7 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	view->is_clone =
 	        id != 0 && id == h->id && host_find_original(h, s) == HOST_ORIGINAL_ANSWERS;
 	view->applied = node != NULL ? node->status.applied : 0;
+	view->node_version_max = node != NULL ? node->status.protocol_version_max : 0;
 	view->progress = catch_up_of(s, id);
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (n->reachable && n->at.id != id)

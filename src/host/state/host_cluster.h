@@ -28,6 +28,8 @@ struct host_view {
 	struct catch_up progress;
 	uint64_t applied, leader_commit;
 	unsigned other_voters;
+	/* The cluster's protocol version, and the newest one that the node supports. 0: unknown. */
+	uint32_t cluster_version, node_version_max;
 	struct host_contacts others; /* the other nodes that responded */
 };
 

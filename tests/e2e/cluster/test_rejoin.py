@@ -150,3 +150,19 @@ def test_the_old_cluster_is_named_after_a_restore_until_its_hosts_and_data_are_b
         (env.dir / "moved.backup").rename(backup)
         said = a.ctl("leave")
         check("Keep it" in said and not re.search(r"rm -r \S*/nodes", said), f"leave suggests deleting the data: {said}")
+
+
+@limit(120)
+def test_rejoin_names_a_running_release_that_is_too_old(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        b, = join_standbys(cluster, a, "b")
+        a.ctl("member", "remove", b.id, "--yes")
+        settings, invitation = b.toml.read_text(), a.invite()
+        b.toml.write_text(settings.replace("[cluster]\n", "[cluster]\nprotocol_version_max = 8\n"))  # raftctl stays newer than the node
+        said = b.ctl("rejoin", *invitation, "--force", "--timeout", 2, code=3)
+        says(said, rf"protocol version \d+, but the running node {b.id} supports only 8. Upgrade this host")
+        b.stop()
+        b.toml.write_text(settings)
+        b.launch().wait_said("already belongs")
+        says(b.ctl("rejoin", *invitation), "this host is a voter")
