@@ -36,6 +36,7 @@ struct link {
 	/* Each of the two nodes has echoed the other's challenge. comparison_admits() requires this. */
 	bool is_admitted;
 	bool confirms; /* this node once had the state that the peer last reported */
+	bool has_data; /* the peer last reported that it has applied an entry */
 	/* The peer's Raft term when it first sent `challenge` back. */
 	raft_term first_term;
 	/* The peer's latest message that is known to be recent, because it contains `challenge`. */
@@ -352,6 +353,24 @@ static void demand_missed_entries(const struct comparison *cm, struct raft_abste
 	}
 }
 
+/* Whether this node takes its start for the cluster's first one. A node that joins has no voters yet. */
+static bool is_empty_founder(const struct comparison *cm)
+{
+	return core_status(cm->core).last.index == 0 &&
+	       raft_conf_is_voter(core_conf(cm->core), core_id(cm->core));
+}
+
+/* If a peer has data, the cluster exists already, so a candidate with an empty log gets no vote. Such a candidate could
+ * win only with a majority of founders that have lost their disks, and would create a second cluster. */
+static void refuse_second_founding(const struct comparison *cm, struct raft_abstention *a)
+{
+	if (a->floor.term != 0 || !is_empty_founder(cm))
+		return;
+	for (size_t i = 0; i < cm->records->n_peers; i++)
+		if (cm->links[i].has_data)
+			a->floor = (struct raft_pos){.index = 1, .term = 1};
+}
+
 static void decide(struct comparison *cm)
 {
 	const bool is_diverged = has_diverged(cm);
@@ -374,6 +393,7 @@ static void decide(struct comparison *cm)
 		a = abstention_after_rollback(cm);
 	yield_to_recovery(cm, &a);
 	demand_missed_entries(cm, &a);
+	refuse_second_founding(cm, &a);
 	if (memcmp(&a, &cm->abstention, sizeof(a)) != 0 &&
 	    core_step(cm->core, (struct raft_event){.kind = RAFT_EV_ABSTAIN, .abstention = a}) == 0)
 		cm->abstention = a;
@@ -733,6 +753,11 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	rollback_check_log_end(cm->rollback, from, m->last);
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
+	if (m->state.pos.index != 0 && !link->has_data && is_empty_founder(cm))
+		log_info("node %llu has data, so this empty node does not help to create a new "
+		         "cluster",
+		         ull(from));
+	link->has_data = m->state.pos.index != 0;
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
 	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);

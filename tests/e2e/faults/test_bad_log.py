@@ -284,6 +284,27 @@ def test_a_founder_that_lost_its_data_is_refused_by_a_founder_that_never_met_it(
         equal(cluster.ctl("get", "durable").stdout.decode(), "yes", "the acknowledged value")
 
 
+@limit(90)
+def test_empty_founders_that_hear_a_node_with_data_create_no_second_cluster(env):
+    with env.cluster() as cluster:
+        cluster.kill(1, 2, 3)
+        cluster.start()  # a leader of term 1 would take the old entries for its own, and notice a rollback
+        cluster.ctl("--timeout", "20", "set", "durable", "yes")
+        cluster.wait_agreed()
+        cluster.kill(2, 3)
+        for id in 2, 3:
+            shutil.rmtree(cluster.data(id))
+        wait_for(lambda: cluster.status()[1]["role"] == "pre-candidate", 10, "node 1 to miss the others")
+        cluster.start(2, 3)
+        cluster.ctl("--timeout", "5", "--endpoint", cluster.address(2), "set", "second", "cluster", code=3)
+        for id in 2, 3:
+            check("node 1 has data" in cluster.log(id).read_text(), f"node {id} does not say why it waits")
+
+        cluster.kill(1, 2, 3)  # without the old node, this is a first start
+        cluster.start(2, 3)
+        cluster.ctl("--timeout", "20", "--endpoint", cluster.address(2), "set", "second", "cluster")
+
+
 @limit(60)
 def test_damage_found_while_running_ends_the_node_and_the_others_go_on(env):
     with env.cluster() as cluster:
