@@ -148,10 +148,20 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	return 0;
 }
 
-/* `recover` and `restore` give up later members on purpose. */
+/* `recover` and `restore` give up later members on purpose. But `init --restore` creates a certificate authority, which
+ * has signed for none of them. */
+static bool may_have_given_up_members(const struct replica *r)
+{
+	const struct roster *roster = r->trust != NULL ? trust_applied(r->trust) : NULL;
+
+	if (roster != NULL && roster->restored.index != 0 && roster->split.n_epochs == 0)
+		return false;
+	return outline_epoch(core_outline(r->core)) != 0;
+}
+
 void replica_note_stranger(struct replica *r, raft_id id)
 {
-	if (!core_is_inactive(r->core) && outline_epoch(core_outline(r->core)) == 0)
+	if (!core_is_inactive(r->core) && !may_have_given_up_members(r))
 		comparison_note_stranger(r->comparison, id);
 }
 

@@ -216,6 +216,16 @@ def test_the_first_host_goes_back_to_when_it_was_alone(env):
         Night(env, cluster, list(cluster.grow("a"))).go_through(emergencies_rollback.CAUSES[:1])
 
 
+@limit(120)
+def test_the_first_host_of_a_restored_cluster_goes_back_to_when_it_was_alone(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        lost = cluster.host("lost").init()
+        lost.ctl("backup", env.dir / "backup")
+        lost.kill()
+        a = cluster.host("a").init("--restore", env.dir / "backup")
+        Night(env, cluster, [a]).go_through(emergencies_rollback.CAUSES[:1])
+
+
 def test_the_first_node_goes_back_to_when_it_was_alone(env):
     with env.cluster(1) as cluster:
         cluster.stop(1)
