@@ -2,6 +2,7 @@
  * same, also with random operations. */
 #include "store_kit.h"
 
+#include <fcntl.h>
 #include <glob.h>
 #include <signal.h>
 #include <sys/resource.h>
@@ -691,6 +692,122 @@ START_TEST(test_damaged_database_is_refused_by_name)
 }
 END_TEST
 
+/* Two tables hold these records. The newer table replaces every second one, and deletes every third one. */
+#define TABLE_RECORDS 300u
+#define SECTOR_BYTES  512
+
+static const char *key_of_record(unsigned i)
+{
+	static char key[16];
+
+	(void)snprintf(key, sizeof(key), "k%04u", i);
+	return key;
+}
+
+static const char *value_of_record(unsigned i, bool is_new)
+{
+	static char value[32];
+
+	(void)snprintf(value, sizeof(value), "%s-%08x", is_new ? "new" : "old", i * 2654435761u);
+	return value;
+}
+
+static bool is_value_of_record(unsigned i, struct engine_bytes v)
+{
+	const char *right = value_of_record(i, i % 2 == 0);
+
+	return v.len == strlen(right) && memcmp(v.p, right, v.len) == 0;
+}
+
+/* Returns whether the damage was noticed. Fails if a read before that gives a wrong result. */
+static bool read_damaged_records(const char *dir)
+{
+	struct engine_bytes k, v;
+	struct engine_iter it;
+	struct store_engine *e;
+	bool has_failed = false;
+	unsigned next = 1;
+	int rc;
+
+	if (engine_rocks_open(&e, dir, true, &(struct rfs_err){0}) != 0)
+		return true;
+	for (unsigned i = 0; i < TABLE_RECORDS; i++) {
+		rc = e->vt->get(e, bytes(key_of_record(i)), &v, &(struct rfs_err){0});
+		has_failed |= rc < 0;
+		if (rc >= 0 && (i % 3 == 0 ? rc != 0 : rc == 0 || !is_value_of_record(i, v)))
+			ck_abort_msg("record %u is read wrongly", i);
+	}
+	engine_iter_open(e, &it, bytes("k"), bytes("k"));
+	for (; (rc = engine_iter_next(&it, &k, &v, &(struct rfs_err){0})) == 1;
+	     next += next % 3 == 2 ? 2 : 1)
+		if (!is_value_of_record(next, v))
+			ck_abort_msg("record %u is listed wrongly", next);
+	ck_assert(rc < 0 || next >= TABLE_RECORDS);
+	engine_iter_close(&it);
+	engine_close(e);
+	return has_failed || rc < 0;
+}
+
+static bool read_with_other_bytes(const char *dir, int fd, off_t at, const void *other, size_t n)
+{
+	uint8_t saved[SECTOR_BYTES];
+	const ssize_t len = pread(fd, saved, n, at);
+	bool is_noticed;
+
+	ck_assert(len > 0 && pwrite(fd, other, (size_t)len, at) == len);
+	is_noticed = read_damaged_records(dir);
+	ck_assert(pwrite(fd, saved, (size_t)len, at) == len);
+	return is_noticed;
+}
+
+/* A disk flips a bit, loses a sector, or writes a sector to the wrong place. */
+START_TEST(test_a_table_that_the_disk_has_damaged_gives_errors_and_no_wrong_results)
+{
+	unsigned noticed = 0;
+	struct fixture f;
+	char pattern[300];
+	glob_t tables;
+
+	setup(&f, 1);
+	for (unsigned i = 0; i < TABLE_RECORDS; i++)
+		put(&f, key_of_record(i), value_of_record(i, false));
+	commit(&f);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	for (unsigned i = 0; i < TABLE_RECORDS; i++)
+		if (i % 3 == 0)
+			del(&f, key_of_record(i));
+		else if (i % 2 == 0)
+			put(&f, key_of_record(i), value_of_record(i, true));
+	commit(&f);
+	engine_close(f.e);
+	ck_assert(!read_damaged_records(f.dir));
+	(void)snprintf(pattern, sizeof(pattern), "%s/*.sst", f.dir);
+	ck_assert_int_eq(glob(pattern, 0, NULL, &tables), 0);
+	for (size_t i = 0; i < tables.gl_pathc; i++) {
+		const int fd = open(tables.gl_pathv[i], O_RDWR | O_CLOEXEC);
+		const int other = open(tables.gl_pathv[(i + 1) % tables.gl_pathc], O_RDONLY | O_CLOEXEC);
+		uint8_t byte;
+
+		for (off_t at = 0; pread(fd, &byte, 1, at) == 1; at += 37) {
+			byte ^= (uint8_t)(1u << at % 8);
+			noticed += read_with_other_bytes(f.dir, fd, at, &byte, 1);
+		}
+		for (off_t at = 0; pread(fd, &byte, 1, at) == 1; at += SECTOR_BYTES) {
+			uint8_t sector[SECTOR_BYTES] = {0};
+
+			noticed += read_with_other_bytes(f.dir, fd, at, sector, sizeof(sector));
+			ck_assert(pread(other, sector, sizeof(sector), at) >= 0);
+			noticed += read_with_other_bytes(f.dir, fd, at, sector, sizeof(sector));
+		}
+		close(other);
+		close(fd);
+	}
+	ck_assert_uint_gt(noticed, 100);
+	globfree(&tables);
+	kit_remove_dir(f.dir);
+}
+END_TEST
+
 /* An iterator over the records also shows changes that were made after it was opened. */
 START_TEST(test_records_may_be_changed_while_an_iterator_is_open)
 {
@@ -782,6 +899,8 @@ int main(void)
 	tcase_add_test(tc, test_a_key_in_the_database_that_is_too_long_is_an_error);
 	tcase_add_test(tc, test_disk_engine_is_refused_to_a_second_opener);
 	tcase_add_loop_test(tc, test_damaged_database_is_refused_by_name, 0, 4);
+	tcase_add_test(tc,
+	               test_a_table_that_the_disk_has_damaged_gives_errors_and_no_wrong_results);
 	tcase_add_test(tc, test_map_is_sorted_and_removed_keys_are_gone);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
