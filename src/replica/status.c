@@ -83,6 +83,17 @@ static struct wire_contact describe_contact(struct replica *r, raft_id id)
 	return c;
 }
 
+/* The lowest index that the cluster's present configuration can have. A rebuilt node that catches up passes through
+ * configurations that mean its former self. The one that adds it again then lies beyond its log. */
+static raft_index find_least_conf_index(const struct replica *r, const struct raft_status *rs)
+{
+	const struct raft_member *own = raft_conf_member(core_conf(r->core), rs->id);
+
+	if (own != NULL && own->incarnation != 0 && own->incarnation != r->opts.raft.incarnation)
+		return rs->last.index + 1;
+	return rs->conf_index;
+}
+
 void replica_get_health(void *replica, struct wire_health *h)
 {
 	struct replica *r = replica;
@@ -94,7 +105,7 @@ void replica_get_health(void *replica, struct wire_health *h)
 	                          .last = rs.last,
 	                          .term = rs.term,
 	                          .leader_id = rs.leader,
-	                          .conf_index = rs.conf_index,
+	                          .conf_index = find_least_conf_index(r, &rs),
 	                          .room = space_room(r->space),
 	                          .disk_hangs = disk_health_is_unusable(r->disk_health),
 	                          .is_damaged = replica_is_damaged(r),

@@ -67,6 +67,19 @@ static void check_shared_disks(const struct sim_node *v, const struct wire_compa
 		sim_fail(v->sim, "node %u does not pass on the incarnation of a voter", v->at + 1);
 }
 
+/* A rebuilt node that catches up cannot confirm a member list that means its former self, which may have voted for later
+ * lists. A verdict would otherwise be sure that there is no quorum. */
+static void check_confirmed_members(const struct sim_node *v, const struct wire_comparison *m)
+{
+	const struct raft_member *own = raft_conf_member(raft_get_conf(v->raft), v->id);
+
+	if (own == NULL || own->incarnation == 0 || own->incarnation == v->incarnation)
+		return;
+	sim_trace(v->sim, "node %u: reports while its members include its former self", v->at + 1);
+	if (m->health.conf_index <= raft_get_status(v->raft).conf_index)
+		sim_fail(v->sim, "node %u confirms the members of its former self", v->at + 1);
+}
+
 /* For the situations of kept plans. */
 static void trace_news(const struct sim_node *v, raft_id from, const struct wire_comparison *m)
 {
@@ -94,6 +107,7 @@ void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wir
 	if (m->type != FRAME_COMPARISON)
 		return;
 	check_shared_disks(v, m->comparison);
+	check_confirmed_members(v, m->comparison);
 	fork_memory_sent(v, to, m->comparison);
 	check_alarms(v, m->comparison->differs_at != 0, m->comparison->is_rolled_back);
 	if (s->rollbacks != NULL && s->rollbacks->leader != NULL && s->rollbacks->leader->id == to)
