@@ -3,6 +3,7 @@
  * The checks decide which steps repair a fault. This file then asks the commands' own refusal functions (refusals.h).
  * If one refuses, the advice ends before that command. It names what must be repaired first, and asks the user to run
  * doctor again. Each *branch*, the steps that share a condition, is judged separately. */
+#include <errno.h>
 #include <stdlib.h>
 #include "../../base/log.h"
 #include "../../client/health/tolerance.h"
@@ -20,6 +21,25 @@ static int refusal_of_own_node(const struct survey *s, raft_id id, struct rfs_er
 	                   ull(leader));
 }
 
+/* A full voter can commit a change of the members only while its reserve lasts. If it ends in the middle of a rebuild, the
+ * node has already given up its data. So advise freeing space first. */
+static int refusal_of_full_voters(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	struct view v;
+	node_set node;
+
+	view_init(&v, s);
+	node = view_find(&v, id) != NULL ? view_find(&v, id)->bit : 0;
+	if (tolerance_survives(&v, node, NEED_WRITES))
+		return 0;
+	for (const struct view_node *n = v.nodes; n < v.nodes + v.n; n++)
+		if (n->id != id && !n->member->learner && n->health == NODE_DISK_FULL)
+			return rfs_err_set(err, -ENOSPC,
+			                   "the majority needs node %llu, whose disk is full",
+			                   ull(n->id));
+	return 0;
+}
+
 /* The steps that need a leader which this host reaches. A takeover or recovery needs the opposite, which
  * diagnose_lost_majority() checks. A host that must join or rejoin cannot query the cluster. */
 static const struct precondition {
@@ -29,8 +49,11 @@ static const struct precondition {
 } preconditions[] = {
         {STEP_REBUILD, "rebuild the node", refusal_of_rebuild},
         {STEP_REBUILD, "rebuild the node", refusal_of_own_node},
+        {STEP_REBUILD, "rebuild the node", refusal_of_full_voters},
         {STEP_REBUILD_THERE, "rebuild the node", refusal_of_rebuild},
+        {STEP_REBUILD_THERE, "rebuild the node", refusal_of_full_voters},
         {STEP_ADD_OR_STOP_NODE, "add the node", refusal_of_own_node},
+        {STEP_ADD_OR_STOP_NODE, "add the node", refusal_of_full_voters},
         {STEP_REMOVE_MEMBER, "remove the node", refusal_of_removal},
         {STEP_JOIN_NEW_HOST, "replace the host", refusal_of_removal},
         {STEP_MERGE, "merge the changes", NULL},
