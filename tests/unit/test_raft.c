@@ -68,6 +68,25 @@ START_TEST(test_raft_quorum_of_a_joint_configuration_needs_both_halves)
 }
 END_TEST
 
+/* A candidate with an empty log is a founder that has lost its disk. */
+START_TEST(test_raft_a_joining_node_votes_only_for_a_candidate_with_entries)
+{
+	const struct raft_pos last = {(raft_index)_i, (raft_term)_i};
+	const struct raft_msg m = {RAFT_MSG_VOTE, .from = 1, .to = 2, .term = 2, .pos = last};
+	struct raft_opts opts = opts_small;
+	struct raft_out out;
+	struct raft *r;
+
+	opts.id = 2;
+	r = raft_new(&opts, &(struct raft_recovered){0}, 0);
+	raft_step(r, &(struct raft_event){.kind = RAFT_EV_TICK}, &out);
+	raft_step(r, &(struct raft_event){.kind = RAFT_EV_MSG, .msg = &m}, &out);
+	ck_assert(out.state_changed);
+	ck_assert_uint_eq(out.vote, last.index != 0 ? 1 : 0);
+	raft_free(r);
+}
+END_TEST
+
 START_TEST(test_raft_learners_do_not_count)
 {
 	struct raft_conf c = {.voters = {1}, .n_voters = 1, .learners = {2, 3}, .n_learners = 2};
@@ -927,6 +946,7 @@ int main(void)
 
 	t = tcase_create("random");
 	tcase_set_timeout(t, 60);
+	tcase_add_loop_test(t, test_raft_a_joining_node_votes_only_for_a_candidate_with_entries, 0, 2);
 	tcase_add_loop_test(t, test_raft_survives_arbitrary_messages, 1, 101);
 	tcase_add_loop_test(t, test_raft_random_clusters_stay_safe_and_recover, 1, SEEDS + 1);
 	suite_add_tcase(s, t);
