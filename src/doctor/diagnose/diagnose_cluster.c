@@ -90,7 +90,7 @@ static bool has_other_cluster_file(const struct diagnosis *d, const struct surve
 static void advise_comparing_cluster_files(struct diagnosis *d, const struct survey_node *n)
 {
 	report_task(d->report, STEP_EXAMINE,
-	            "compare this host's cluster file with that of the node at %s: the name of the "
+	            "compare the cluster files of this host and of the node at %s: the name of the "
 	            "cluster, the ids and addresses of the nodes, and the certificates",
 	            n->address);
 }
