@@ -8,6 +8,7 @@
 #include "host.h"
 #include "moves.h"
 #include "splits.h"
+#include "watch.h"
 
 /* Schedule a run of doctor on the host of `v`. With `may_start`, switch that host on if it is off. */
 static void refer_to(struct visit *w, struct sim_node *v, bool may_start)
@@ -251,11 +252,19 @@ static bool check_command(struct visit *w, const struct advice *a, bool has_succ
 /* A host that is lost or has left cannot run the command, so the next steps apply. */
 static bool type_rejoin(struct visit *w, const struct advice *a, struct sim_node *v)
 {
+	const bool was_off = admin_host_of(v)->state == MACHINE_OFF;
+	bool has_succeeded;
+
 	if (admin_host_of(v)->state >= MACHINE_LOST)
 		return true;
-	if (admin_host_of(v)->state == MACHINE_OFF)
+	if (was_off)
 		admin_start_node(v);
-	if (check_command(w, a, admin_rejoin(v, w->has_standby_token)))
+	has_succeeded = admin_rejoin(v, w->has_standby_token);
+	/* A host that was off can bring a later recovery, for which the cluster stops. */
+	if (!has_succeeded && was_off && watch_epoch_of(v) > watch_epoch_of(w->on) &&
+	    EXCUSED(ADVICE_CANNOT_FORESEE))
+		w->has_acted = true;
+	else if (check_command(w, a, has_succeeded))
 		return a->step.on.node == 0;
 	refer_to(w, v, false);
 	return false;
