@@ -125,8 +125,9 @@ static void on_result(void *ctx, const struct fs_result *res)
 		load_note_host_success(m->host);
 	else if (r == &m->lock)
 		check_lock_error(m, res->err);
-	else
+	else if (!r->is_cut_short || (res->err != RFS_EUNKNOWN && res->err != RFS_ENOQUORUM))
 		mount_check_random_change(m->host, res->err, SESSION_END_MS);
+	r->is_cut_short = false;
 	if (r->op.kind == FS_OP_LOCK)
 		m->locked = res->err == 0;
 	if (r->op.kind == FS_OP_SETATTR && res->err == RFS_ENOQUORUM)
@@ -417,10 +418,12 @@ static void expire_without_leader(void *mount)
 	if (m->change.op.kind != FS_OP_SETATTR || m->change.op.attr.mtime_ns == 0)
 		return;
 	client_get_info(m->host->client, &info);
-	if (info.connected)
+	if (info.connected) {
 		host_after(m->host, 1000, expire_without_leader, m);
-	else
-		client_expire(m->change.sent);
+		return;
+	}
+	m->change.is_cut_short = true;
+	client_expire(m->change.sent);
 }
 
 static void transfer_leadership(void *mount)

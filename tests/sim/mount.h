@@ -15,6 +15,7 @@ struct mount_request {
 	struct fs_op op; /* FS_OP_NONE: no request */
 	struct client_req *sent;
 	uint64_t called_us;
+	bool is_cut_short; /* the model has ended its timeout early */
 	/* for a read: the highest applied index when the read began, and the correct result at that
 	 * index */
 	uint64_t index, truth;
