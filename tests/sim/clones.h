@@ -33,6 +33,9 @@ struct recovered_clone {
 	struct sim_node *node; /* NULL: the clone was not recovered */
 	bool is_open;          /* its firewall */
 	bool has_warned;       /* a node of the original cluster */
+	bool has_noted_peers;
+	uint64_t peers
+	        [SIM_NODES_MAX]; /* the incarnations of the other members when the disk was cloned */
 	bool is_ignored_by[SIM_NODES_MAX];
 	uint64_t lives[SIM_NODES_MAX]; /* in which the nodes were last seen */
 };

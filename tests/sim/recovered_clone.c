@@ -46,11 +46,52 @@ static bool is_healthy(const struct sim_node *original)
 	return true;
 }
 
+/* Whether a node that has not heard of the copy may meet it, although the original will not expose it any more. */
+static bool has_lost_original(const struct recovered_clone *c, const struct sim_node *original)
+{
+	const struct sim *s = original->sim;
+	bool is_known = true;
+
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		is_known &= c->is_ignored_by[v->at] || !raft_conf_is_member(&v->conf_now, v->id);
+	if (is_known)
+		return false;
+	return original->incarnation != c->node->incarnation || !node_has_sound_data(original) ||
+	       (s->calm && !original->up) || (s->certs == NULL && !is_member_everywhere(original));
+}
+
+static void note_peers(struct recovered_clone *c, const struct sim_node *original)
+{
+	const struct sim *s = original->sim;
+
+	c->has_noted_peers = true;
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (v != original && raft_conf_is_member(&original->conf_now, v->id))
+			c->peers[v->at] = v->incarnation;
+}
+
+/* Whether the copy still knows a member that it can talk to. It cannot reach the original, whose address it had. */
+static bool has_peer(const struct recovered_clone *c)
+{
+	const struct sim *s = c->node->sim;
+
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (c->peers[v->at] == v->incarnation && is_member_everywhere(v))
+			return true;
+	return false;
+}
+
 void recovered_clone_work(struct recovered_clone *c)
 {
 	struct sim *s = c->node->sim;
 	const struct sim_node *original = &s->nodes[c->node->id - 1];
 
+	if (!c->has_noted_peers)
+		note_peers(c, original);
+	if (c->is_open && has_lost_original(c, original) && EXCUSED(CLONE_MEETS_NO_ORIGINAL)) {
+		sim_trace(s, "node %u: its firewall closes", c->node->at + 1);
+		c->is_open = false;
+	}
 	if (!c->is_open && is_healthy(original) && original->incarnation == c->node->incarnation) {
 		sim_trace(s, "node %u: its firewall opens", c->node->at + 1);
 		c->is_open = true;
@@ -82,6 +123,8 @@ const char *recovered_clone_find_work(const struct recovered_clone *c)
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
 		if (v->up && !certs_is_outside(v) && fencing_has_winner(v->replica->fencing))
 			return "is in a cluster in which a node has stopped for a copy";
+	if (!has_peer(c))
+		return NULL;
 	if (!c->has_warned)
 		return "is in a cluster that has not warned of its copy";
 	if (!c->node->up || !warns(c->node, &s->nodes[c->node->id - 1]))
