@@ -165,8 +165,9 @@ def test_the_page_of_a_follower_in_a_browser(env):
         page.wait_advice("1 mount is lost")
         page.wait_figure("mounts", "2 of 3working")
         a.kill()
-        page.wait_texts("#verdict.bad > p, #leader", "The cluster does not accept writes",
-                        "no quorum, as far as this host can see: 1 of 3 voters works, but a quorum needs 2", "no leader")
+        page.wait_texts("#verdict.bad > #headline, #leader", "The cluster does not accept writes", "no leader")
+        basis = "no quorum, as far as this host can see: 1 of 3 voters works, but a quorum needs 2. This rests on the member list"
+        wait_for(lambda: page.texts("#tolerance")[0].startswith(basis), 30, "the page to say what its verdict rests on", every=0.1)
         page.wait_figure("mounts", "unknown")
         if PICTURES:
             picture(page, "no-quorum")
