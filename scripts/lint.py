@@ -21,7 +21,7 @@ LANGUAGE_OF_SUFFIX = {
     ".py": "python",
     ".sh": "shell", ".bash": "shell",
 }
-COMPILER_FLAGS = {"c": ["-xc", "-std=c11"], "c++": ["-xc++", "-std=c++17"]}
+COMPILER_FLAGS = {"c": ["-xc", "-std=c2x"], "c++": ["-xc++", "-std=c++2b"]}
 # These linters take longer to start than to check a file. So they first get all files at once.
 TAKE_MANY_FILES = ("clang-format", "flake8")
 DEFINES = ["-D_GNU_SOURCE", '-DRAFTFS_VERSION="0"']

@@ -20,10 +20,10 @@ WARN := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-protot
 WARN += $(if $(findstring clang,$(CC)),-Wno-missing-field-initializers -Wno-format-nonliteral)
 VERSION  := $(shell sed -n 's/^\#\# *\([0-9][0-9.]*\).*/\1/p' CHANGELOG.md | head -1)
 CPPFLAGS := -D_GNU_SOURCE -DRAFTFS_VERSION='"$(VERSION)"' -MMD -MP
-CFLAGS   := -std=c11 -pthread -fsigned-char $(WARN) $(MODE_FLAGS)
-# The headers of RocksDB 10.7 and later need C++20. With an older RocksDB, the compiler need not know it.
-IF_CXX20 := \#include <rocksdb/version.h>\n\#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 1007\nc++20\n\#endif\n
-CXX_STD  := $(or $(shell printf '$(IF_CXX20)' | $(CXX) $(EXTRA_FLAGS) -E -P -x c++ - 2>/dev/null | grep -x c++20),c++17)
+# Debian 12's GCC and clang know C23 only by the name of its draft. CFLAGS is expanded late, because static.mk changes CC.
+C_STD     = $(if $(shell $(CC) -std=c23 -E -x c /dev/null 2>/dev/null),c23,c2x)
+CXX_STD  := $(if $(findstring clang,$(CXX)),c++2b,c++23)
+CFLAGS    = -std=$(C_STD) -pthread -fsigned-char $(WARN) $(MODE_FLAGS)
 CXXFLAGS := -std=$(CXX_STD) -Wall -Wextra -Werror $(MODE_FLAGS)
 LDFLAGS  := -pthread $(MODE_FLAGS) -Wl,--as-needed $(EXTRA_LDFLAGS)
 LDLIBS   := -luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo \

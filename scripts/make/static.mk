@@ -1,7 +1,7 @@
 # The static programs of the archive.
 
 # STATIC=amd64|arm64 links the programs of the archive into build/static-$(STATIC)/bin, with the libraries of scripts/dist-sysroot.sh.
-# For this machine's architecture, the objects are those of the normal build.
+# They use Debian's GCC, because they contain its runtime libraries, whose sources a release must offer.
 NATIVE := $(subst x86_64,amd64,$(subst aarch64,arm64,$(shell uname -m)))
 STATIC :=
 ifdef STATIC
@@ -9,13 +9,13 @@ TRIPLET := $(subst amd64,x86_64,$(subst arm64,aarch64,$(STATIC)))-linux-gnu
 SYSROOT := build/sysroot-$(STATIC)/root
 SYSLIB  := $(SYSROOT)/usr/lib/$(TRIPLET)
 BIN     := build/static-$(STATIC)/bin
-ifneq ($(STATIC),$(NATIVE))
 B   := build/static-$(STATIC)
 CC  := $(TRIPLET)-gcc --sysroot=$(SYSROOT)
 CXX := $(TRIPLET)-g++ --sysroot=$(SYSROOT)
 LD  := $(TRIPLET)-ld
 AR  := $(TRIPLET)-ar
-endif
+CFLAGS   += -g0
+CXXFLAGS += -g0
 # vendor/static/static.c explains the redirections.
 STATIC_DEPS := $(B)/vendor/static/static.o build/sysroot-$(STATIC)/unpacked
 GNUTLS   := $(shell $(TRIPLET)-nm -uj --quiet $(SYSLIB)/libmicrohttpd.a | grep ^gnutls_ | grep -v _global_ | sort -u)

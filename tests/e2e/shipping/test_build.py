@@ -31,6 +31,12 @@ def test_make_names_each_missing_library(env):
     equal(named, ["jansson", "libarchive"], "the libraries that make names")
 
 
+def test_make_refuses_an_old_compiler(env):
+    write_script(env.dir / "old-g++", 'if [ "$1" = --version ]; then echo "g++ (GCC) 15.2.0"; else echo 15.2.0; fi')
+    done = run([TREE / "scripts/check-libraries.sh", env.dir / "old-g++"], env.dir)
+    equal((done.returncode, "needs GCC 16 or newer" in text_of(done)), (1, True), f"the result of {text_of(done)}")
+
+
 def write_script(path, text):
     path.write_text(f"#!/bin/sh\n{text}\n")
     path.chmod(0o755)
