@@ -175,6 +175,7 @@ static const struct field lock_list[] = {
         [11] = FIELD_STR(ranges),
         [12] = FIELD(has_ranges),
         [13] = FIELD(lock.is_unclaimed),
+        [14] = FIELD(lock.confirmed_index),
 };
 #undef STRUCT
 

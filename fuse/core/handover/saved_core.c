@@ -260,6 +260,7 @@ static bool load_lock(struct loader *l, const struct saved_lock *s)
 	lock->loss_is_reported = s->lock.loss_is_reported;
 	lock->pid = s->lock.pid;
 	lock->token = s->lock.token;
+	lock->confirmed_index = s->lock.confirmed_index;
 	lock->is_shared = s->lock.is_shared;
 	return true;
 }
