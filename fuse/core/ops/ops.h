@@ -44,6 +44,9 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 
 /* ops_read.c */
 void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
+/* Fail `req` as a read(2) of `f` would fail if its caller has lost a lock. Otherwise call `on_confirmed` with the file's
+ * attributes, and with `size` in the request's arguments. */
+void read_confirm_lock(fuse_req_t req, struct file *f, uint64_t size, request_done on_confirmed);
 
 /* ops_lock.c: flock(2) and fcntl(2) locks */
 void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int how);

@@ -80,9 +80,13 @@ static void use_result(struct request *r, const struct fs_result *res)
 {
 	const struct read_call c = call_of(r->req, &r->args);
 	struct read_reply reply = {0};
-	const enum read_step next =
-	        reading_take_result(&c, (enum read_step)r->args.read_step, res, &reply);
+	enum read_step next;
 
+	if (r->args.on_confirmed != NULL) {
+		r->args.on_confirmed(r, res);
+		return;
+	}
+	next = reading_take_result(&c, (enum read_step)r->args.read_step, res, &reply);
 	take_step(request_take(r), r->args, next, &reply);
 }
 
@@ -151,6 +155,14 @@ static void step_done(struct request *r, const struct fs_result *res)
 		refuse_read(r);
 	else
 		read_under_lock(r, l);
+}
+
+void read_confirm_lock(fuse_req_t req, struct file *f, uint64_t size, request_done on_confirmed)
+{
+	const struct request_args a = {
+	        .file = f, .ino = f->inode->ino, .size = size, .on_confirmed = on_confirmed};
+
+	take_step(req, a, READ_VERSION, NULL);
 }
 
 /* Reply to a read of an old version of a file. Unlike for current files (reading.h), the open file keeps no copy of the

@@ -94,6 +94,7 @@ struct request_args {
 	unsigned tries;
 	uint64_t until_ms; /* when to stop trying */
 	uint64_t size, offset;
+	request_done on_confirmed; /* see read_confirm_lock() */
 	int read_step;   /* enum read_step */
 	int open_flags;  /* or the mask of access(2) */
 	int close_errno; /* REQUEST_CLOSE: the errno with which close(2) ends */

@@ -81,6 +81,33 @@ def test_a_reader_under_a_broken_lock_does_not_see_the_next_writer(shared):
                 equal(os.pread(f.fileno(), 9, 0), b"two", "the file after the unlock")
 
 
+def test_a_copy_of_a_file_under_a_broken_lock_fails(shared):
+    a, b = shared.fresh()
+    (a / "f").write_text("old")
+    with open(a / "f") as source, open(a / "copy", "w") as target:
+        def copy():
+            return os.copy_file_range(source.fileno(), target.fileno(), 9, 0, 0)
+
+        fcntl.flock(source, fcntl.LOCK_SH)
+        (b / "f").write_text("one")
+        equal((copy(), (b / "copy").read_text()), (3, "one"), "a copy under the held lock")
+        shared.cluster.ctl("lock", "break", f"{a.name}/f")
+        equal(copy(), 3, "a copy of the unchanged file")
+        (b / "f").write_text("two")
+        equal(errno_of(copy), "ESTALE", "a copy of the changed file")
+
+
+def test_a_holder_reads_its_own_changes_under_a_broken_lock_after_a_handover(env):
+    with env.cluster(n=1) as cluster:
+        mount = cluster.mount()
+        with open(mount / "f", "w+") as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
+            os.write(f.fileno(), b"own")
+            cluster.ctl("lock", "break", "f")
+            hand_over(mount)
+            equal(os.pread(f.fileno(), 9, 0), b"own", "the file")
+
+
 def test_a_command_under_a_held_lock_changes_the_file(shared):
     a, b = shared.fresh()
     for script in CHANGES:
