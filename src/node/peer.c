@@ -16,6 +16,7 @@
 #include "../base/log.h"
 #include "../base/mem.h"
 #include "../base/retry.h"
+#include "../wire/lost_data.h"
 
 #define PEER_MAGIC 0x70656572u
 /* How long to wait before connecting again, in milliseconds. */
@@ -268,6 +269,14 @@ static void log_closed(struct node_peer *p, bool was_up, const struct rfs_err *e
 	}
 }
 
+static bool says_own_data_is_lost(const struct node *n, const struct rfs_err *err)
+{
+	char refusal[64];
+
+	(void)snprintf(refusal, sizeof(refusal), "refused: " LOST_DATA_FORMAT, ull(n->id));
+	return err->code == RFS_EIDENTITY && strstr(err->msg, refusal) != NULL;
+}
+
 static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 {
 	struct node_peer *p = peer_of(c);
@@ -288,6 +297,8 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 		replica_lost_node(n->replica, p->id);
 	else if (err->code == -EEXIST)
 		replica_note_refused_run(n->replica);
+	else if (says_own_data_is_lost(n, err))
+		replica_note_lost_data(n->replica, p->id);
 	(void)uv_timer_start(&p->retry, on_retry,
 	                     p->is_refused && !replica_has_untried_address(n->replica, p->id)
 	                             ? PEER_RETRY_REFUSED

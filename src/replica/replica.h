@@ -247,6 +247,9 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 /* Node `id` was refused, although the cluster's authority has signed its certificate: the roster has never
  * had this id. If this node is the only voter, it has signed that itself, and has then gone back in time. */
 void replica_note_stranger(struct replica *r, raft_id id);
+/* Node `id` has refused this node because it has lost its data. So the cluster exists already, and this node must not
+ * help to found it again, until `id` reports that it is empty too. */
+void replica_note_lost_data(struct replica *r, raft_id id);
 /* This node has opened a connection to node `id`. */
 void replica_reached_node(struct replica *r, raft_id id);
 /* The connection to node `id` was lost, perhaps with messages that Raft must send again. */

@@ -165,6 +165,12 @@ void replica_note_stranger(struct replica *r, raft_id id)
 		comparison_note_stranger(r->comparison, id);
 }
 
+void replica_note_lost_data(struct replica *r, raft_id id)
+{
+	if (!core_is_inactive(r->core))
+		comparison_note_lost_data(r->comparison, id);
+}
+
 void replica_reached_node(struct replica *r, raft_id id)
 {
 	peer_links_reached(r->peer_links, id);

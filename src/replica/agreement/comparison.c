@@ -36,7 +36,7 @@ struct link {
 	/* Each of the two nodes has echoed the other's challenge. comparison_admits() requires this. */
 	bool is_admitted;
 	bool confirms; /* this node once had the state that the peer last reported */
-	bool has_data; /* the peer last reported that it has applied an entry */
+	bool has_data; /* the peer has applied an entry, or knows of data that this node has lost */
 	/* The peer's Raft term when it first sent `challenge` back. */
 	raft_term first_term;
 	/* The peer's latest message that is known to be recent, because it contains `challenge`. */
@@ -515,6 +515,25 @@ void comparison_take_hello(struct comparison *cm, raft_id id)
 	cm->due_ms = 0;
 }
 
+static void note_data(struct comparison *cm, const struct peer_record *peer, bool has_data)
+{
+	struct link *link = link_of(cm, peer);
+
+	if (has_data && !link->has_data && is_empty_founder(cm))
+		log_info("node %llu has data, so this empty node does not help to create a new "
+		         "cluster",
+		         ull(peer->id));
+	link->has_data = has_data;
+}
+
+void comparison_note_lost_data(struct comparison *cm, raft_id id)
+{
+	if (!is_empty_founder(cm))
+		return;
+	note_data(cm, find_or_add_peer(cm, id), true);
+	decide(cm);
+}
+
 void comparison_reached_node(struct comparison *cm, raft_id id)
 {
 	send_comparison(cm, find_or_add_peer(cm, id), false);
@@ -753,11 +772,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	rollback_check_log_end(cm->rollback, from, m->last);
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
-	if (m->state.pos.index != 0 && !link->has_data && is_empty_founder(cm))
-		log_info("node %llu has data, so this empty node does not help to create a new "
-		         "cluster",
-		         ull(from));
-	link->has_data = m->state.pos.index != 0;
+	note_data(cm, peer, m->state.pos.index != 0);
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
 	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);

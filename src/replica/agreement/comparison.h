@@ -43,6 +43,8 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 /* Call this when node `id` belongs to this cluster, but this node's log has no entry that adds it. If this node is the
  * only voter, it must have been rolled back, so it declares itself diverged. */
 void comparison_note_stranger(struct comparison *cm, raft_id id);
+/* See replica_note_lost_data(). */
+void comparison_note_lost_data(struct comparison *cm, raft_id id);
 /* Whether to handle the Raft messages and Raft snapshots of node `id`. */
 bool comparison_admits(struct comparison *cm, raft_id id);
 /* Whether the state in a fully received Raft snapshot from node `id` descends from this node's state. If not, this

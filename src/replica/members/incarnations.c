@@ -5,6 +5,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../wal/peers_file.h"
+#include "../../wire/lost_data.h"
 
 /* When a message shows that its sender has lost its data, refuse all its messages for this time. */
 #define REFUSE_MS 5000u
@@ -221,7 +222,7 @@ int incarnations_check(struct incarnations *in, uint64_t incarnation, const stru
 	    (in->refused != sender.id || core_now_ms(in->core) >= in->refused_until_ms))
 		return 0;
 	return rfs_err_set(err, RFS_EIDENTITY,
-	                   "node %llu has lost its data (its incarnation was %016llx, now "
+	                   LOST_DATA_FORMAT " (its incarnation was %016llx, now "
 	                   "%016llx) and could vote twice: it must be removed from the "
 	                   "cluster and added again ('raftctl doctor' on its host says how)",
 	                   ull(sender.id), ull(known), ull(incarnation));

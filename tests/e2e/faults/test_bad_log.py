@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 
+from clusters import make_leader
 from harness import check, equal, limit, wait_for
 
 SEGMENT_BYTES = 16 << 20
@@ -303,6 +304,21 @@ def test_empty_founders_that_hear_a_node_with_data_create_no_second_cluster(env)
         cluster.kill(1, 2, 3)  # without the old node, this is a first start
         cluster.start(2, 3)
         cluster.ctl("--timeout", "20", "--endpoint", cluster.address(2), "set", "second", "cluster")
+
+
+@limit(90)
+def test_empty_founders_that_a_leader_refuses_create_no_second_cluster(env):
+    with env.cluster() as cluster:
+        make_leader(cluster, 1)
+        cluster.ctl("set", "durable", "yes")
+        cluster.wait_agreed()
+        cluster.kill(2, 3)
+        for id in 2, 3:
+            shutil.rmtree(cluster.data(id))
+        cluster.start(2, 3)  # node 1 still leads, so it refuses them
+        cluster.ctl("--timeout", "5", "--endpoint", cluster.address(2), "set", "second", "cluster", code=3)
+        for id in 2, 3:
+            check("-> leader" not in cluster.log(id).read_text().rpartition("new data directory")[2], f"node {id} was elected")
 
 
 @limit(60)

@@ -1,0 +1,8 @@
+/* A node that knows an earlier incarnation of a peer refuses that peer's hello. The text of the refusal begins like this,
+ * also in older releases. */
+#ifndef RFS_WIRE_LOST_DATA_H
+#define RFS_WIRE_LOST_DATA_H
+
+#define LOST_DATA_FORMAT "node %llu has lost its data"
+
+#endif
