@@ -46,7 +46,9 @@ static bool is_left_out(const struct part_search *s, const struct past_change *c
 	if (s->source.job != 0)
 		return past_source_has(s->source, stamp->job, stamp->command) &&
 		       (is_later || stamp->index < own->span.first);
+	/* Another job of raftctl is often an earlier undo, which the user does not want to reverse. */
 	return stamp->job != 0 && stamp->job != own->stamp.job && !c->is_sampled &&
+	       fs_str_cmp(stamp->program, FS_STR("raftctl")) != 0 &&
 	       fs_str_cmp(stamp->author, fs_str_of(own->host)) == 0;
 }
 

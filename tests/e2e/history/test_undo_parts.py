@@ -50,8 +50,11 @@ def test_undo_of_a_job_names_the_rest_of_its_script(env):
         check(b"Another job" not in c.ctl("undo", "--job", number_of(c, "alone"), "--dry-run").stderr, "undo names an unrelated job")
         in_script(mount, "touch before; setsid --wait touch inner; touch after")
         says(c.ctl("undo", "--job", number_of(c, "after")), "changed inner at")
+        in_script(mount, "sleep 2.5")
         ctl(f"undo --job {number_of(c, 'inner')}")
         equal([name for name in ("before", "inner", "after") if (mount / name).exists()], [], "the files of the script")
+        in_script(mount, "touch next")
+        check(b"Another job" not in c.ctl("undo", "--job", number_of(c, "next"), "--dry-run").stderr, "undo names the earlier undo")
 
 
 @limit(180)
