@@ -217,7 +217,7 @@ void old_data_describe(const struct old_item *item, struct buf *text)
 	static const char *const contents[] = {
 	        [OLD_NODE] = "the unencrypted data of a former node",
 	        [OLD_SAVED_COPY] = "the unencrypted saved copy of a former mount",
-	        [OLD_AUTHORITY_KEY] = "the private key of a cluster's certificate authority",
+	        [OLD_AUTHORITY_KEY] = "the private key of the certificate authority of a cluster",
 	};
 
 	if (item->kind != OLD_BACKUPS) {
