@@ -187,7 +187,7 @@ def test_the_states_of_systemd_units(env):
 def test_advice_fits_a_cluster_file_that_was_written_by_hand(env):
     with own_cluster(env, 2) as cluster:
         Doctor(env, cluster.toml).finds("warning quorum: the cluster has two voters.*Add a third host -> raftctl member --help")
-        mistyped = env.dir / "mistyped.toml"
+        mistyped = Path(cluster.toml).with_name("mistyped.toml")  # the data directory is relative to the file
         mistyped.write_text(re.sub(r'(?m)^name = "', 'name = "x', Path(cluster.toml).read_text()))
         said = text_of(run([program("raftctl"), "--cluster", mistyped, "doctor"], env.dir, 60))
         check("compare the cluster files" in said and not re.search("nft |is off|recover", said), f"wrong advice: {said}")
