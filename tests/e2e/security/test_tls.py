@@ -322,10 +322,13 @@ def test_network_traffic_contains_no_readable_key_or_value(env):
     if plain:
         check(all(SECRET.encode() in seen and b"password" in seen for seen in plain.values()), "the proxies do not see the secret even without TLS, so this test proves nothing")
         run(["rm", "-rf", env.dir / "cluster"], env.dir)
-    for id, seen in through_proxies(env, True).items():
+    encrypted = through_proxies(env, True)
+    for id, seen in encrypted.items():
         check(len(seen) > 5000, f"only {len(seen)} bytes passed through the proxy of node {id}")
-        for word in (SECRET.encode(), SECRET[:8].encode(), b"password", b"e2e"):
+        for word in (SECRET.encode(), SECRET[:8].encode(), b"password"):
             check(word not in seen, f"the proxy of node {id} has seen {word!r}")
+    # Ciphertext contains three given bytes by chance now and then. A leak would show at every node.
+    check(not all(b"e2e" in seen for seen in encrypted.values()), "the proxies have seen the name of the cluster")
 
 
 # ---- changing certificates ----
