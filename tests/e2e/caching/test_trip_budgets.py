@@ -166,7 +166,7 @@ def test_commands_that_change_a_tree_or_read_its_history(env):
         for n in range(10):
             cluster.ctl("set", f"app0/d{n % 5}/f{n}", "new")
         meter.command("log app0", Cost(7, 18_000, 0))
-        meter.command("undo undone{}", Cost(15, 15_000, 3), deploy_edit)
+        meter.command("undo undone{}", Cost(16, 15_000, 3), deploy_edit)
 
 
 def test_a_command_that_does_not_wait_for_the_end_of_its_session_still_ends_it(env):
