@@ -11,6 +11,7 @@ struct core {
 	struct raft_conf conf;
 	char dir[64];
 	raft_id forgotten; /* of the last RAFT_EV_PEER_FORGOT */
+	struct raft *leader; /* if not NULL, node 1 leads */
 };
 
 const struct raft_conf *core_conf(const struct core *c)
@@ -60,8 +61,7 @@ struct raft *core_raft(const struct core *c)
 {
 	static struct raft follower;
 
-	(void)c;
-	return &follower;
+	return c->leader != NULL ? c->leader : &follower;
 }
 
 int core_step(struct core *c, struct raft_event ev)
@@ -105,8 +105,11 @@ END_TEST
 
 START_TEST(test_a_late_message_of_its_predecessor_does_not_lock_out_a_new_learner)
 {
+	struct raft_peer learner = {.id = 3};
+	struct raft leader = {.role = RAFT_LEADER, .peers = &learner, .n_peers = 1};
 	struct core core = {.conf = {.voters = {1}, .n_voters = 1, .learners = {3}, .n_learners = 1, .members = {{.id = 3}}, .n_members = 1},
-	                    .dir = "/tmp/raftfs-incarnations-XXXXXX"};
+	                    .dir = "/tmp/raftfs-incarnations-XXXXXX",
+	                    .leader = &leader};
 	struct incarnations *in = incarnations_new(&core);
 
 	ck_assert_ptr_nonnull(mkdtemp(core.dir));
@@ -114,7 +117,27 @@ START_TEST(test_a_late_message_of_its_predecessor_does_not_lock_out_a_new_learne
 	incarnations_fill(in, &core.conf);
 	ck_assert_int_eq(receive(in, 200, (struct raft_msg){.kind = RAFT_MSG_APPEND_RESP}), 0);
 	ck_assert_uint_eq(core.forgotten, 3);
+	learner.match = 10;
 	ck_assert_int_eq(request_vote(in, 100), 0);
+	ck_assert_uint_eq(incarnations_find(in, 3), 200);
+	incarnations_free(in);
+	ck_assert_int_eq(fsdir_remove_tree(core.dir), 0);
+}
+END_TEST
+
+/* After a takeover, node 1 reports this record. A standby that it does not match stays fenced, and acknowledges nothing. */
+START_TEST(test_a_new_learner_replaces_its_predecessor_without_an_acknowledgement)
+{
+	struct raft_peer learner = {.id = 3};
+	struct raft leader = {.role = RAFT_LEADER, .peers = &learner, .n_peers = 1};
+	struct core core = {.conf = {.voters = {1}, .n_voters = 1, .learners = {3}, .n_learners = 1, .members = {{.id = 3}}, .n_members = 1},
+	                    .dir = "/tmp/raftfs-incarnations-XXXXXX",
+	                    .leader = _i == 1 ? &leader : NULL};
+	struct incarnations *in = incarnations_new(&core);
+
+	ck_assert_ptr_nonnull(mkdtemp(core.dir));
+	ck_assert_int_eq(receive(in, 100, (struct raft_msg){.kind = RAFT_MSG_APPEND}), 0);
+	ck_assert_int_eq(receive(in, 200, (struct raft_msg){.kind = RAFT_MSG_APPEND}), 0);
 	ck_assert_uint_eq(incarnations_find(in, 3), 200);
 	incarnations_free(in);
 	ck_assert_int_eq(fsdir_remove_tree(core.dir), 0);
@@ -187,6 +210,7 @@ int main(void)
 	tcase_add_test(c, test_a_new_incarnation_is_accepted_once_its_removal_is_in_the_log);
 	tcase_add_loop_test(c, test_a_rebuilt_candidate_with_a_newer_log_is_heard_but_its_vote_is_refused, 0, 3);
 	tcase_add_test(c, test_a_late_message_of_its_predecessor_does_not_lock_out_a_new_learner);
+	tcase_add_loop_test(c, test_a_new_learner_replaces_its_predecessor_without_an_acknowledgement, 0, 2);
 	tcase_add_test(c, test_a_node_that_cannot_write_its_records_still_hears_a_new_learner);
 	tcase_add_loop_test(c, test_a_founder_is_judged_by_what_another_founder_knows, 0, 3);
 	suite_add_tcase(s, c);

@@ -154,7 +154,16 @@ static int add_record(struct incarnations *in, struct known_peer record, struct 
 	return rc;
 }
 
-/* A new learner is the process that acknowledges entries, whichever process has sent the first message. */
+/* Whether this node leads, and `id` has acknowledged some of its entries. */
+static bool has_acknowledged(const struct incarnations *in, raft_id id)
+{
+	struct raft_peer_status st;
+
+	return raft_get_peer(core_raft(in->core), id, &st) && st.match > 0;
+}
+
+/* A new learner is the process that acknowledges entries. Until one does, it is the sender of the latest message, because
+ * an earlier one may have come from its predecessor. */
 static int replace_learner(struct incarnations *in, struct known_peer record, struct rfs_err *err)
 {
 	for (size_t i = in->n; i-- > 0;)
@@ -202,10 +211,12 @@ int incarnations_check(struct incarnations *in, uint64_t incarnation, const stru
 	 * and may need this node's vote. */
 	if (known == incarnation || !raft_conf_is_member(core_conf(in->core), sender.id))
 		return 0;
-	/* Only the acknowledgements of such a learner depend on its record, so a full disk must not lock it out. */
+	/* Only the acknowledgements of such a learner need its record on disk, so a full disk must not lock it out. */
 	if (is_unproven_learner(in, sender.id) && m->kind != RAFT_MSG_APPEND_RESP) {
 		if (known == 0)
 			(void)add_record(in, sender, &(struct rfs_err){0});
+		else if (!has_acknowledged(in, sender.id))
+			(void)replace_learner(in, sender, &(struct rfs_err){0});
 		return 0;
 	}
 	if (known == 0)
