@@ -360,18 +360,36 @@ static bool has_removed_unseen_file(const struct trial *t, const char *path)
 }
 
 /* Whether undo has restored the version of `path` at the first point within the command, because no point has the
- * version from before the command. Only the command's later changes are then undone. */
+ * version or the directory from before the command. Only the command's later changes are then undone. */
 static bool is_undone_to_first_point(const struct trial *t, const char *path,
                                      const struct copied_file *got)
 {
 	const struct past_watch *w = t->w;
 
-	if (!is_changed_in(w, t->from + 1, t->first - 1, path))
+	if (!is_changed_in(w, t->from + 1, t->first - 1, path) && !is_in_new_directory(t, path))
 		return false;
 	for (const struct watched_point *p = w->points; p < w->points + w->n_points; p++)
 		if (p->p.index >= t->first)
 			return p->p.index < t->last && is_alike(got, find_at(w, p->p.index, path));
 	return false;
+}
+
+/* Whether only an earlier part of a split command has changed `path`, and the history shows that change as the creation
+ * of a directory by another command. Undo then cannot find that part. */
+static bool is_of_hidden_part(const struct trial *t, const char *path)
+{
+	const struct watched_entry *all = t->w->entries;
+	raft_index part = t->last; /* the first entry of the last part */
+
+	for (raft_index i = t->last; i >= t->first; i--) {
+		if (!is_own_entry(t, i) || !all[i].is_in_history)
+			continue;
+		if (llabs(all[part].date_ns - all[i].date_ns) >= PAST_COMMAND_GAP_NS)
+			break;
+		part = i;
+	}
+	return is_changed_by_command(t, t->first, part - 1, path) &&
+	       !is_changed_by_command(t, part, t->last, path) && is_in_new_directory(t, path);
 }
 
 /* Whether a completed undo may leave `got` at `path`, although the model expects another file. */
@@ -381,7 +399,8 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 
 	if ((concerns_vanishing_file(t, path, got) && EXCUSED(UNDO_BESIDE_VANISHING_FILES)) ||
 	    (follows_other_path(t, path, got) && EXCUSED(UNDO_BESIDE_LATER_CHANGES)) ||
-	    (was_history_off(t, path) && EXCUSED(UNDO_WHERE_HISTORY_WAS_OFF)))
+	    (was_history_off(t, path) && EXCUSED(UNDO_WHERE_HISTORY_WAS_OFF)) ||
+	    (is_untouched && is_of_hidden_part(t, path) && EXCUSED(UNDO_OF_SPLIT_COMMAND)))
 		return true;
 	return t->has_warned &&
 	       (t->from == 0 || (got == NULL && has_removed_unseen_file(t, path)) ||
