@@ -7,6 +7,7 @@
 #include "../../src/base/minmax.h"
 #include "../../src/client/links/core.h"
 #include "majority.h"
+#include "watch.h"
 #include "watch_sessions.h"
 
 #define TICKS 2048u /* the record is longer than any timeout */
@@ -329,6 +330,16 @@ bool availability_was_served(const struct sim_host *h, uint64_t since_true_us)
 	return examine_call(&call).served_us >= call_us(h->sim);
 }
 
+/* Whether the next committed entry ends `session`. A node ends the session's waits for locks in the middle of that entry,
+ * but the reference store applies the entry only when a node has finished it. */
+static bool is_ending(const struct sim *s, uint64_t session)
+{
+	const raft_index next = store_applied(s->newest).index + 1;
+
+	return session != 0 && !s->lacks_reference && next <= s->watch->n_committed &&
+	       s->watch->committed[next]->expired_session == session;
+}
+
 static bool has_lost_session(const struct failed_call *call, const struct sim_host *h)
 {
 	const uint64_t waited_us =
@@ -337,6 +348,8 @@ static bool has_lost_session(const struct failed_call *call, const struct sim_ho
 
 	if (h->record == NULL)
 		return false;
+	if (!call->is_of_mount && is_ending(h->sim, h->record->used_session))
+		return true;
 	follow_session(h);
 	lost_us = call->is_of_mount ? h->record->ended_us : h->record->suspended_us;
 	return lost_us != 0 &&
