@@ -5,6 +5,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/replica/disk/disk_health.h"
+#include "../../src/replica/replica_priv.h"
 #include "certs.h"
 #include "host.h"
 #include "machines.h"
@@ -174,6 +175,31 @@ static void add_fault(struct sim *s, const struct sim_node *keeper)
 	}
 }
 
+static bool has_unnoticed_damage(const struct sim_node *v)
+{
+	return v->up && v->spoiled && !replica_is_damaged(v->replica) &&
+	       v->hung_until <= v->sim->now_us;
+}
+
+/* A check of a large store in small steps can take longer than ADMIN_SETTLE_US. The check that is in progress may have
+ * begun before the damage, but the next one must find it. */
+static void await_store_check(struct sim_node *v)
+{
+	unsigned n_ended = 0; /* a check that makes no progress counts too */
+
+	while (has_unnoticed_damage(v) && n_ended < 2) {
+		const uint64_t steps = checking_count_steps(v->replica->checking);
+
+		sim_trace(v->sim, "node %u: has not found its damage in %llu steps", v->at + 1,
+		          ull(steps));
+		admin_wait(v->sim, ADMIN_SETTLE_US);
+		if (has_unnoticed_damage(v))
+			n_ended += checking_count_steps(v->replica->checking) <= steps;
+		else
+			admin_wait(v->sim, ADMIN_SETTLE_US);
+	}
+}
+
 /* Add a random number of faults. Try a write after each, so that the nodes end up with different logs. */
 static void add_faults(struct sim *s, const struct sim_node *keeper)
 {
@@ -186,6 +212,8 @@ static void add_faults(struct sim *s, const struct sim_node *keeper)
 	(void)admin_write(s, 500000, true);
 	/* A node notices that its idle disk hangs only when it next probes the disk, so wait for that too. */
 	admin_wait(s, ADMIN_SETTLE_US + s->plan.idle_disks * DISK_CHECK_MS * 1000);
+	FOR_EACH_NODE (s, v)
+		await_store_check(v);
 }
 
 static struct sim_node *choose_server(struct sim *s)
