@@ -41,6 +41,12 @@ static bool gets_no_token(struct visit *w, const struct step *step)
 	       visit_lacks_working_host(w);
 }
 
+static bool runs_rebuild(const struct step *step)
+{
+	return step->kind == STEP_REBUILD || step->kind == STEP_REBUILD_THERE ||
+	       step->kind == STEP_ADD_OR_STOP_NODE;
+}
+
 /* Whether a rebuild that was killed had already done its work. The second run then refuses, if the other voters need the
  * node. */
 static bool was_rebuilt_before_kill(const struct sim_node *v)
@@ -59,7 +65,7 @@ bool visit_excuses_failure(const struct visit *w, const struct step *step)
 		return f->code == RFS_EPRECONDITION && EXCUSED(ADVICE_CANNOT_FORESEE);
 	if (f->code != RFS_ENOQUORUM || f->emptied == NULL)
 		return false;
-	if (step->kind == STEP_REBUILD && was_rebuilt_before_kill(f->emptied))
+	if (runs_rebuild(step) && was_rebuilt_before_kill(f->emptied))
 		return true;
 	return (w->firewalled >> f->emptied->at & 1) != 0 && EXCUSED(ADVICE_CANNOT_FORESEE);
 }
