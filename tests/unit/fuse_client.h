@@ -1,6 +1,6 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
  * All are empty, except client_set_uid(), client_set_source(), client_protocol_version(),
- * client_get_opts() and client_session(). */
+ * client_get_opts(), client_outage_ms() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
@@ -161,8 +161,7 @@ void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx))
 uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms)
 {
 	(void)c;
-	(void)waited_ms;
-	return 0;
+	return waited_ms;
 }
 
 bool client_is_resuming(const struct client *c)

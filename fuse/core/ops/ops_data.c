@@ -15,6 +15,7 @@
 #include "../locks/optimistic_locks.h"
 #include "../requests/detours.h"
 #include "../requests/outage.h"
+#include "../requests/stale_paths.h"
 #include "../open_files/owned.h"
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
@@ -244,7 +245,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		virtual_open(m, req, ino, fi);
 	else if (past_has(m, ino))
 		open_past_file(m, req, a);
-	else if (opens_for_change(fi->flags) && refuses_changes(m, tid))
+	else if (opens_for_change(fi->flags) && (stale_paths_take_timeout(m, tid) || refuses_changes(m, tid)))
 		refuse_open(req, ino);
 	else
 		open_file(m, req, a);

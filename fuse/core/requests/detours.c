@@ -205,7 +205,7 @@ enum detour detours_choose(struct request *r, const struct fs_op *op)
 	case AVAILABLE_SOURCE: return DETOUR_SOURCE;
 	case AVAILABLE_WAIT: return DETOUR_AWAIT_ROOT;
 	case AVAILABLE_REFUSE:
-		if (outage_request_left_ms(r) == 0)
+		if (r->has_stale_path || outage_request_left_ms(r) == 0)
 			return DETOUR_NO_QUORUM;
 		return stale_paths_repeat_call(r) ? DETOUR_WALK_AGAIN : DETOUR_AWAIT_QUORUM;
 	case AVAILABLE_CLUSTER: break;

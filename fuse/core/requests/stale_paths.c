@@ -17,10 +17,21 @@ static bool can_be_repeated(const struct request *r)
 	return r->parent != 0 && !(op->kind == FS_OP_MKNOD && S_ISSOCK(op->create.mode));
 }
 
+bool stale_paths_take_timeout(struct mount *m, pid_t tid)
+{
+	const struct repeated_call *call = repeated_calls_find(&m->repeated_calls, tid);
+
+	if (!m->stale || call == NULL || call->timed_out_ms == 0 ||
+	    mount_now_ms(m) >= call->timed_out_ms + REPEATED_OPEN_MS)
+		return false;
+	return repeated_calls_take(&m->repeated_calls, tid);
+}
+
 void stale_paths_note_start(struct request *r)
 {
+	r->has_stale_path = r->is_change && stale_paths_take_timeout(r->mount, r->caller);
 	r->is_repetition =
-	        r->args.is_repeated_open ||
+	        r->args.is_repeated_open || r->has_stale_path ||
 	        (r->is_change && repeated_calls_take(&r->mount->repeated_calls, r->caller));
 }
 
@@ -55,6 +66,7 @@ bool stale_paths_end_wait(struct request *r)
 	if (!r->begins_change || !r->args.awaits_quorum || r->waits_in == NULL ||
 	    outage_request_left_ms(r) > 0)
 		return false;
+	repeated_calls_note_timeout(&r->mount->repeated_calls, r->caller, mount_now_ms(r->mount));
 	r->args.awaits_quorum = false;
 	r->deadline_ms = mount_now_ms(r->mount) + r->mount->options->timeout_ms;
 	return true;

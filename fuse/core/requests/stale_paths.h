@@ -18,5 +18,8 @@ bool stale_paths_repeat_call(const struct request *r);
 void stale_paths_begin_wait(struct request *r);
 /* If the time of such a step is over, make it an ordinary read again, and return true. The change then fails. */
 bool stale_paths_end_wait(struct request *r);
+/* Whether that has just happened to the thread's call, and the outage continues. The call has then walked a stale path,
+ * so it must fail even if new calls may still wait. True only once. */
+bool stale_paths_take_timeout(struct mount *m, pid_t tid);
 
 #endif

@@ -129,6 +129,7 @@ struct request {
 	bool has_awaited_quorum;  /* it has been in mount.outage_waiters */
 	bool has_lost_lock;       /* while it waited, its caller has lost a lock */
 	bool is_repetition; /* the kernel has already repeated its call (stale_paths.h) */
+	bool has_stale_path;      /* that repetition has timed out on its path, so this change must not wait */
 	bool begins_change;       /* it is a step of a path, and has waited there (stale_paths.h) */
 	struct inode *inode;
 	struct request **waits_in;  /* the queue where the request waits; NULL: none */

@@ -17,6 +17,14 @@ const struct repeated_call *repeated_calls_find(const struct repeated_calls *t, 
 	return find_call(t, tid);
 }
 
+void repeated_calls_note_timeout(struct repeated_calls *t, pid_t tid, uint64_t now_ms)
+{
+	struct repeated_call *c = find_call(t, tid);
+
+	if (c != NULL)
+		c->timed_out_ms = now_ms;
+}
+
 bool repeated_calls_take(struct repeated_calls *t, pid_t tid)
 {
 	struct repeated_call *c = find_call(t, tid);

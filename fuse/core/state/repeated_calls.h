@@ -13,6 +13,7 @@
 struct repeated_call {
 	pid_t tid;
 	uint64_t began_ms;
+	uint64_t timed_out_ms; /* when it stopped waiting at a step of its path; 0: it has not */
 	UT_hash_handle hh;
 };
 
@@ -24,6 +25,7 @@ struct repeated_calls {
 void repeated_calls_add(struct repeated_calls *t, pid_t tid, uint64_t now_ms);
 const struct repeated_call *repeated_calls_find(const struct repeated_calls *t,
                                                 pid_t tid); /* NULL: none */
+void repeated_calls_note_timeout(struct repeated_calls *t, pid_t tid, uint64_t now_ms);
 /* Remove the thread's entry. Returns false if it had none. */
 bool repeated_calls_take(struct repeated_calls *t, pid_t tid);
 
