@@ -30,6 +30,8 @@ static void print_options(const struct ctl_command *c)
 		width = printf("  %s%s", option_dashes(o->id), option_name(o->id));
 		if (o->type != VALUE_NONE)
 			width += printf(" %s", o->placeholder);
+		else if (o->placeholder != NULL)
+			width += printf("[=%s]", o->placeholder);
 		if (option_name(o->id)[1] != '\0' && option_letter(o->id) != '\0')
 			width += printf(", -%c", option_letter(o->id));
 		(void)printf("%*s%s\n", width < HELP_COLUMN ? HELP_COLUMN - width : 2, "", o->help);

@@ -38,7 +38,8 @@ enum value_type {
 struct ctl_option {
 	enum option_id id;
 	enum value_type type;
-	const char *placeholder; /* names the value in --help, such as "FILE"; NULL for a flag */
+	/* Names the value in --help, such as "FILE". A flag has one only if it also accepts the form --NAME=VALUE. */
+	const char *placeholder;
 	/* The range of a numeric value, in the unit that option_parse() returns. */
 	uint64_t min, max;
 	const char *help;       /* NULL: --help omits the option */
@@ -47,6 +48,7 @@ struct ctl_option {
 
 /* clang-format off */
 #define OPTION_FLAG(id, help)                           {id, VALUE_NONE, NULL, 0, 0, help, OPERAND_OTHER}
+#define OPTION_FLAG_OR_TEXT(id, placeholder, help)      {id, VALUE_NONE, placeholder, 0, 0, help, OPERAND_OTHER}
 #define OPTION_TEXT(id, placeholder, help)              {id, VALUE_TEXT, placeholder, 0, 0, help, OPERAND_OTHER}
 #define OPTION_OF(kind, id, placeholder, help)          {id, VALUE_TEXT, placeholder, 0, 0, help, kind}
 #define OPTION_PATH(id, placeholder, help)              {id, VALUE_PATH, placeholder, 0, 0, help, OPERAND_FILE}

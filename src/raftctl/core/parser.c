@@ -64,10 +64,10 @@ static int get_option_value(const struct parse *p, int *i, const struct ctl_opti
 	const char *arg = p->argv[*i], *equals = strchr(arg, '=');
 
 	*value = "";
-	if (o->type == VALUE_NONE && equals != NULL)
-		return rfs_err_set(p->err, -EINVAL, "--%s takes no value", option_name(o->id));
-	if (o->type == VALUE_NONE)
+	if (o->type == VALUE_NONE && equals == NULL)
 		return 0;
+	if (o->type == VALUE_NONE && o->placeholder == NULL)
+		return rfs_err_set(p->err, -EINVAL, "--%s takes no value", option_name(o->id));
 	if (equals == NULL && *i + 1 == p->argc)
 		return rfs_err_set(p->err, -EINVAL, "%s needs a value", arg);
 	*value = equals != NULL ? equals + 1 : p->argv[++*i];
