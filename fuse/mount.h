@@ -65,6 +65,7 @@
  *   stale_reads.c      keeps a stale read from returning an older state than the mount has seen
  *   outage.c           decides which requests wait through an outage, and for how long
  *   failures.c         reports failed requests
+ *   usage.c            counts requests for `raftctl top`
  *   timeouts.c         how long a request waits after another one has timed out
  *
  * locks/: locks, and what waits for them

@@ -8,9 +8,9 @@ fail() { echo "layers: $*" >&2; bad=1; }
 # What each folder of src/store/ may include. The layer store/interface is the headers directly in src/store/.
 STORE="base model engine store/interface store/records"
 # What each folder of src/replica/ may include.
-REPLICA="base model metrics raft wal store/interface roster wire legacy replica/replica.h replica/keyring.h replica/core"
+REPLICA="base model activity metrics raft wal store/interface roster wire legacy replica/replica.h replica/keyring.h replica/core"
 # What each folder of src/api/ but codec/ may include.
-API="base model metrics raft wal store/interface roster wire replica tls config api/codec api/exchange"
+API="base model activity metrics raft wal store/interface roster wire replica tls config api/codec api/exchange"
 # What a procedure may include that the simulator can run, and one that also works on this machine.
 PROCEDURE="base model roster wire config client status cluster"
 LOCAL="$PROCEDURE tls datadir"
@@ -37,6 +37,7 @@ may_include() { # FILE
 	src/raft/*) echo "base entry raft" ;;
 	src/wal/*) echo "base entry metrics roster wal" ;;
 	src/model/*) echo "base model" ;;
+	src/activity/*) echo "base model activity" ;;
 	src/engine/*) echo "base engine rocksdb" ;;
 	src/store/records/*) echo "$STORE" ;;
 	src/store/snapshot/*) echo "$STORE store/snapshot" ;;
@@ -112,12 +113,13 @@ may_include() { # FILE
 	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL" raftctl/{admin,shell} ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
+	src/raftctl/top/*) echo "$RAFTCTL activity raftctl/top" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/start" ;;
 	src/raftctl/delegated/*) echo "$RAFTCTL store/interface raftctl" ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
 	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/commands.def" ;;
 	fuse/start/*) echo "base model roster wire tls config datadir/paths.h client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl
-	fuse/core/*) echo "base model roster wire tls config client fuse/core" ;;
+	fuse/core/*) echo "base model activity roster wire tls config client fuse/core" ;;
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac
 }

@@ -138,7 +138,7 @@ groups:
           summary: >-
             Writes are slow. Possible causes are a slow disk, a slow network, or more changes than the cluster can process.
           description: >-
-            `raftctl monitor` shows all nodes.
+            `raftctl top` shows the busiest programs and files, and `raftctl monitor` shows all nodes.
 
       - alert: RaftfsFollowerBehind
         expr: raftfs_peer_lag_entries > 10000

@@ -12,6 +12,7 @@
 #include "caches/pages.h"
 #include "requests/checks.h"
 #include "requests/request.h"
+#include "requests/usage.h"
 #include "dot_raft/virtual.h"
 #include "open_files/writing.h"
 
@@ -91,6 +92,7 @@ void mount_begin(struct mount *m)
 	rfs_check(m->requests == NULL && !m->closing);
 	client_on_drop(m->client, on_object_dropped, m);
 	client_on_unclaimed(m->client, lock_on_unclaimed, m);
+	client_on_top(m->client, usage_put_sample, m);
 	kernel_cache_start(m);
 	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
 	mount_set_timer(m, MOUNT_TIMER_LOCKS, 0);
@@ -140,6 +142,7 @@ void mount_close(struct mount *m)
 	lock_probes_cancel(m);
 	client_on_drop(m->client, NULL, NULL);
 	client_on_unclaimed(m->client, NULL, NULL);
+	client_on_top(m->client, NULL, NULL);
 	client_hold_confirmations(m->client, false);
 }
 
@@ -154,6 +157,7 @@ void mount_free(struct mount *m)
 	stale_bases_clear(&m->stale_bases);
 	repeated_calls_clear(&m->repeated_calls);
 	messages_free(m);
+	usage_free(m);
 	buf_free(&m->lost_lock_lines);
 	buf_free(&m->last_error);
 	buf_free(&m->last_error_nameless);

@@ -395,6 +395,20 @@ void client_set_mount(struct client *c, const struct wire_mount *mount)
 	presence_set(&c->presence, mount);
 }
 
+void client_ask_top(struct client *c, const struct config_node *node, uint64_t timeout_ms,
+                    struct buf *report, client_admin_cb cb, void *ctx)
+{
+	const struct wire_admin what = {.kind = WIRE_ADMIN_TOP};
+
+	admin_start(&c->admins, node, &what, timeout_ms, report, cb, ctx);
+}
+
+void client_on_top(struct client *c, client_top_cb cb, void *ctx)
+{
+	c->presence.on_top = cb;
+	c->presence.on_top_ctx = ctx;
+}
+
 void client_set_lost_locks(struct client *c, const struct wire_lost_locks *locks)
 {
 	c->presence.lost_locks = *locks;

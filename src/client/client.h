@@ -299,7 +299,13 @@ void client_list_mounts(struct client *c, const struct config_node *node, uint64
                         struct buf *list, client_admin_cb cb, void *ctx);
 /* Report this mount to all nodes until client_close(). Call it again when its state has changed. */
 void client_set_mount(struct client *c, const struct wire_mount *mount);
-/* Add `locks` to these reports. */
+/* Like client_list_mounts(), to a node with wire_status.answers_top. Its struct activity_report is appended to `report`. */
+void client_ask_top(struct client *c, const struct config_node *node, uint64_t timeout_ms,
+                    struct buf *report, client_admin_cb cb, void *ctx);
+/* Call `cb` when a node asks this mount for a sample (struct wire_top). It must append the sample to `out`. */
+typedef void (*client_top_cb)(void *ctx, uint32_t rows_max, struct buf *out);
+void client_on_top(struct client *c, client_top_cb cb, void *ctx);
+/* Add `locks` to the reports of client_set_mount(). */
 void client_set_lost_locks(struct client *c, const struct wire_lost_locks *locks);
 
 /* Report each change of the cluster's files once and in order. One node sends the changes. If it

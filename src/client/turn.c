@@ -144,6 +144,7 @@ static int dispatch(struct client *c, struct link *l, const struct frame *f, str
 		local_cache_note_events(&c->local_cache, m);
 		watch_take_events(&c->watches, l, m);
 		break;
+	case FRAME_TOP: presence_answer_top(&c->presence, l, m); break;
 	case FRAME_BACKUP_PART: backup_take_part(&c->backups, l, m); break;
 	default:
 		(void)rfs_err_set(err, RFS_EPROTO,

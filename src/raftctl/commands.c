@@ -15,6 +15,7 @@
  *   doctor/    checks this host
  *   shell/     reads commands line by line
  *   monitor/   shows the cluster on a screen
+ *   top/       shows the busiest programs and files
  *   start/     runs a command line, or delegates it to raftfs
  *   delegated/ runs the commands that need RocksDB or libarchive; only raftfs contains it
  *
@@ -75,7 +76,8 @@ const struct ctl_foreign_word ctl_foreign_words[] = {
         {"delnode", .command = "member remove"},
         {"health endpoint info state alarm ping mounts", .command = "status"},
         {"diagnose debug repair fix", .command = "doctor"},
-        {"top metrics stats", .command = "monitor"},
+        {"metrics stats", .command = "monitor"},
+        {"htop iotop profile", .command = "top"},
         {"move-leader stepdown", .command = "transfer"},
         {"failover", .advice = "Did you mean 'raftctl transfer' or 'raftctl takeover'?"},
         {"failback switchback", .command = "switchover"},

@@ -40,6 +40,7 @@ static const char *host_of(const struct replica *r, struct replica_client *c)
 void replica_take_mount_report(struct replica *r, struct replica_client *c,
                                const struct wire_mount *report)
 {
+	top_take_mount(r->top, c, report);
 	if (!mount_table_take_report(r->mounts, c, host_of(r, c), report, core_now_ms(r->core)) &&
 	    log_limit_allows(&r->unlisted_mounts, "messages about too many mounts"))
 		log_warn("%s: 'raftctl status' will not show this client's mount, because a node "
@@ -128,6 +129,10 @@ void replica_handle_admin(struct replica *r, struct replica_client *c, const str
 {
 	if (ask->kind == WIRE_ADMIN_MOUNTS) {
 		send_mounts(r, c, ask->id);
+		return;
+	}
+	if (ask->kind == WIRE_ADMIN_TOP) {
+		top_take_question(r->top, c, ask->id);
 		return;
 	}
 	client_begin_request(c);

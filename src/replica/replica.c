@@ -317,6 +317,7 @@ static void make_parts(struct replica *r)
 	r->events = events_new(core);
 	r->lock_waits = lock_waits_new(core);
 	r->mounts = mount_table_new(r->started_ms);
+	r->top = top_new(r->core);
 	r->kept_results = kept_results_new();
 	r->writers = writers_new();
 	r->postponed = postponed_new();
@@ -525,6 +526,7 @@ static void free_parts(struct replica *r)
 	postponed_free(r->postponed);
 	writers_free(r->writers);
 	kept_results_free(r->kept_results);
+	top_free(r->top);
 	mount_table_free(r->mounts);
 	lock_waits_free(r->lock_waits);
 	events_free(r->events);

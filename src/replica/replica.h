@@ -289,6 +289,14 @@ void replica_release_values(struct replica_client *c, uint64_t request);
  * the entry `index`. Moves the data to `out`, which must be empty. false: the node does not have it. */
 bool replica_take_result(struct replica *r, raft_index index, struct buf *out);
 
+struct activity_counts; /* activity/activity.h */
+struct activity_file;
+struct activity_program;
+/* Whether somebody runs `raftctl top`. etcd's API then counts what its clients do, as with tally_add(). */
+bool replica_counts_activity(struct replica *r);
+void replica_count_activity(struct replica *r, const struct activity_program *program,
+                            const struct activity_file *file, const struct activity_counts *counts);
+
 /* The request of a host to join or to leave, and what the shell has found out about it. */
 struct replica_enrollment {
 	const struct wire_enrollment *ask;

@@ -25,6 +25,7 @@
 #include "clients/kept_results.h"
 #include "clients/lock_waits.h"
 #include "clients/mount_table.h"
+#include "clients/top.h"
 #include "clients/writers.h"
 #include "core/core.h"
 #include "disk/backups.h"
@@ -74,6 +75,7 @@ struct replica {
 	struct events *events;
 	struct lock_waits *lock_waits;
 	struct mount_table *mounts;
+	struct top *top;
 	struct kept_results *kept_results;
 	struct writers *writers;
 	struct postponed *postponed;

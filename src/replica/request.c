@@ -330,6 +330,7 @@ void replica_lost_client(struct replica_client *c)
 	events_client_lost(r->events, c);
 	backups_client_lost(r->backups, c);
 	mount_table_conn_lost(r->mounts, c);
+	top_client_lost(r->top, c);
 	client_lost(c);
 }
 
@@ -347,6 +348,17 @@ void replica_release_values(struct replica_client *c, uint64_t request)
 bool replica_take_result(struct replica *r, raft_index index, struct buf *out)
 {
 	return kept_results_take(r->kept_results, index, out);
+}
+
+bool replica_counts_activity(struct replica *r)
+{
+	return top_is_counting(r->top);
+}
+
+void replica_count_activity(struct replica *r, const struct activity_program *program,
+                            const struct activity_file *file, const struct activity_counts *counts)
+{
+	top_count(r->top, program, file, counts);
 }
 
 /* Whether the request names a session if its operation needs one, and none if it must not. */
@@ -524,6 +536,8 @@ static void handle_request(struct replica *r, struct replica_client *c,
 	if ((rc == 0 || rc == -EOPNOTSUPP) && !q->local &&
 	    settings_delays_request(r->settings, &q->op))
 		rc = RFS_EBUSYLIMIT;
+	if (rc == 0)
+		top_count_request(r->top, c, q);
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
 		lock_waits_await(r->lock_waits, c, q);
 	} else if (rc == 0 && writers_is_message(&q->op)) {
@@ -654,6 +668,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_STATUS_REQUEST: send_status(r, c, m->status_request); return 0;
 	case FRAME_ADMIN: replica_handle_admin(r, c, m->admin); return 0;
 	case FRAME_MOUNT: replica_take_mount_report(r, c, m->mount); return 0;
+	case FRAME_TOP: top_take_sample(r->top, c, m->top); return 0;
 	case FRAME_WATCH: /* a client that gets no events asks another node */
 		if (replica_refuses_reads(r) && !m->watch->stop)
 			return 0;

@@ -268,6 +268,7 @@ void replica_end_turn(struct replica *r)
 	wake = replica_is_damaged(r) ? repair_wake_ms(r->repair) : use_store(r);
 	if (manage_certs(r) || r->was_mid_entry || sessions_can_expire(r->sessions, reads_confirmed_round(r->reads)))
 		wake = 0;
+	wake = min_u64(wake, top_work(r->top, !replica_refuses_reads(r) && reads_was_current(r->reads)));
 	wake = min_u64(wake, snapshots_wake_ms(r->snapshots));
 	wake = min_u64(wake, changes_wake_ms(r->changes));
 	wake = min_u64(wake, reads_wake_ms(r->reads));

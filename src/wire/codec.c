@@ -217,6 +217,7 @@ static const struct field status[] = {
 	[103] = FIELD_ARRAY(split.items, split.n_items, split_item_fields), FIELD(split.has_record),
 	[105] = FIELD(split.has_stopped), FIELD(split.needs_couriers), FIELD(sends_deltas),
 	[150] = FIELD(split.copy.original), FIELD(split.copy.address), FIELD(split.copy.is_own_side),
+	[153] = FIELD(answers_top),
 };
 #undef STRUCT
 
@@ -225,10 +226,16 @@ static const struct field mount[] = {
 	[1] = FIELD(hostname), FIELD(mount_point), FIELD(version), FIELD(state), FIELD(fallback),
 	[6] = FIELD(host), FIELD(silent_ms), FIELD(session), FIELD(run),
 	[10] = LINK_FIELDS(link.),
-	[18] = FIELD(lost_locks.n), FIELD(lost_locks.first),
+	[18] = FIELD(lost_locks.n), FIELD(lost_locks.first), FIELD(counts_activity),
 };
 #undef STRUCT
 const struct fields wire_mount_fields = FIELDS(mount, struct wire_mount);
+
+#define STRUCT wire_top
+static const struct field top[] = {
+	[1] = FIELD(rows_max), FIELD_DATA(sample, sample_len),
+};
+#undef STRUCT
 
 #define STRUCT wire_admin
 static const struct field admin[] = {
@@ -385,6 +392,7 @@ static const struct fields messages[] = {
 	[FRAME_COMPARISON] = FIELDS(comparison, struct wire_comparison),
 	[FRAME_SPLIT] = FIELDS(split, struct wire_split),
 	[FRAME_MOUNT] = FIELDS(mount, struct wire_mount),
+	[FRAME_TOP] = FIELDS(top, struct wire_top),
 };
 /* clang-format on */
 

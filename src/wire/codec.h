@@ -473,6 +473,7 @@ struct wire_status {
 	uint64_t earlier_commit;          /* `commit` a few seconds ago; 0: not known */
 	bool sends_deltas;                /* the node accepts wire_request.summary */
 	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
+	bool answers_top;                 /* the node accepts WIRE_ADMIN_TOP */
 	/* The typical time of a sync of the log, here and on the other voters; 0: not known. */
 	uint64_t sync_us, others_sync_us;
 	bool is_disk_slow;       /* see src/replica/disk/slow_disk.h */
@@ -537,11 +538,19 @@ struct wire_mount {
 	uint64_t run; /* a random number that tells the mounts of clones apart; 0: not known */
 	struct wire_link link; /* its worst link to a node */
 	struct wire_lost_locks lost_locks;
+	bool counts_activity; /* it accepts FRAME_TOP */
 	/* Only in a node's list of mounts: */
 	char host[WIRE_AUTHOR_BYTES]; /* the mount's name as an author */
 	uint64_t silent_ms;           /* time since the last report */
 };
 extern const struct fields wire_mount_fields; /* for fields_put_item() and fields_next_item() */
+
+/* While `raftctl top` runs, a node asks each mount for a sample, and the mount answers (src/activity/activity.h). */
+struct wire_top {
+	uint32_t rows_max;  /* only in the question */
+	const void *sample; /* only in the answer: an encoded struct activity_sample */
+	uint32_t sample_len;
+};
 
 /* The kinds of administrative requests. The numbers are part of the protocol. Each comment begins
  * with the members of struct wire_admin that the request uses. */
@@ -574,6 +583,9 @@ enum wire_admin_kind {
 	WIRE_ADMIN_SPLIT_LOST = 30,    /* members */
 	WIRE_ADMIN_SPLIT_MERGED = 31,  /* epoch newest common */
 	WIRE_ADMIN_SPLIT_DISCARD = 32, /* member epoch newest */
+
+	/* nothing. Any node with data answers any role; `roster` of the reply is a struct activity_report. */
+	WIRE_ADMIN_TOP = 40,
 };
 
 /* Protects an administrative request against late copies: see members_check_nonce(). */
@@ -862,6 +874,7 @@ struct wire_message {
 		const struct wire_revoke *revoke;
 		const struct wire_mount *mount;
 		const struct wire_split *split;
+		const struct wire_top *top;
 	};
 };
 

@@ -52,6 +52,7 @@ enum frame_type {
 	FRAME_RECEIPT = 29,
 	FRAME_PROGRESS = 30,
 	FRAME_SPLIT = 31,
+	FRAME_TOP = 32,
 };
 
 /* Append a frame without copying its payload. frame_begin() reserves the header and returns its

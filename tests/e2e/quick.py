@@ -44,6 +44,7 @@ COMMANDS = {
     "revert": "undo.random_trees",
     **dict.fromkeys(["switchover", "takeover", "rejoin", "split"], "sites.a_single_host"),
     "sync": "sync_settings.settings_as_people",
+    "top": "top.a_reader_a_writer",
     "undo": "undo.undo_takes_back_one_command",
 }
 

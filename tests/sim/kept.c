@@ -201,7 +201,7 @@ const struct kept_plan kept_plans[] = {
          "$c has part of a frame from $a};"
          "node $b: leader in"},
         /* All lines are equally slow, so a handover would only do harm. */
-        {"successor_is_as_slow", 112, "plain,transfers=1,founders=3",
+        {"successor_is_as_slow", 214, "plain,transfers=1,founders=3",
          "{$a leads, $a has a slow line, not $_ has a faster line than $a, "
          "$a sends a large entry to $b, $b has probed its speed to $_};"
          "the write has taken {$a leads}"},

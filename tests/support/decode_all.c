@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../src/activity/summary.h"
 #include "../../src/base/check.h"
 #include "../../src/model/restore.h"
 #include "../../src/roster/split_report.h"
@@ -70,6 +71,25 @@ static void touch_roster(const struct wire_roster *m)
 		roster_free(&r);
 }
 
+/* As a node would forward a mount's sample to `raftctl top`. */
+static void summarize(const void *p, size_t n)
+{
+	struct activity_sample sample = {0};
+	struct buf samples = {0}, report = {0};
+	struct summary summary = {0};
+
+	if (fields_get(p, n, &activity_sample_fields, &sample, NULL) != 0)
+		return;
+	fields_put_item(&samples, &activity_sample_fields, &sample);
+	fields_put(&report, &activity_report_fields,
+	           &(struct activity_report){.samples = samples.data, .samples_len = (uint32_t)samples.len});
+	(void)summary_add_report(&summary, "host", report.data, report.len);
+	summary_make(&summary, SUMMARY_BY_RANK);
+	summary_free(&summary);
+	buf_free(&samples);
+	buf_free(&report);
+}
+
 static void touch_events(const struct wire_events *e)
 {
 	for (size_t i = 0; i < e->n; i++) {
@@ -115,6 +135,7 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_EVENTS: touch_events(m.events); return;
 	case FRAME_ROSTER: touch_roster(m.roster); return;
 	case FRAME_SPLIT: free(split_report_decode(m.split->report, m.split->report_len)); return;
+	case FRAME_TOP: summarize(m.top->sample, m.top->sample_len); return;
 	case FRAME_BACKUP_PART:
 		touch(m.backup_part->data, m.backup_part->len);
 		touch_text(m.backup_part->text, sizeof(m.backup_part->text));

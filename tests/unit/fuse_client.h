@@ -145,6 +145,13 @@ bool client_doubts_ranges(const struct client *c, uint64_t ino)
 	return false;
 }
 
+void client_on_top(struct client *c, client_top_cb cb, void *ctx)
+{
+	(void)c;
+	(void)cb;
+	(void)ctx;
+}
+
 void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx)
 {
 	(void)c;

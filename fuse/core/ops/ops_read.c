@@ -11,6 +11,7 @@
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
 #include "../requests/request.h"
+#include "../requests/usage.h"
 #include "../dot_raft/virtual.h"
 
 #define PAGE_TRIES_MAX 8u
@@ -87,6 +88,8 @@ static void use_result(struct request *r, const struct fs_result *res)
 		return;
 	}
 	next = reading_take_result(&c, (enum read_step)r->args.read_step, res, &reply);
+	if (r->mount->usage != NULL && next == READ_REPLY)
+		usage_note_bytes_read(r, reply.len);
 	take_step(request_take(r), r->args, next, &reply);
 }
 
@@ -165,12 +168,13 @@ void read_confirm_lock(fuse_req_t req, struct file *f, uint64_t size, request_do
 	take_step(req, a, READ_VERSION, NULL);
 }
 
-/* Reply to a read of an old version of a file. Unlike for current files (reading.h), the open file keeps no copy of the
- * contents. An old version never changes, and it must become unreadable as soon as `raftctl destroy` erases it. */
-static void past_read_done(struct request *r, const struct fs_result *res)
+static void reply_with_data(struct request *r, const struct fs_result *res)
 {
-	(void)fuse_reply_buf(request_take(r), res->data,
-	                     res->data_len < r->args.size ? res->data_len : r->args.size);
+	const size_t len = res->data_len < r->args.size ? res->data_len : r->args.size;
+
+	if (r->mount->usage != NULL)
+		usage_note_bytes_read(r, len);
+	(void)fuse_reply_buf(request_take(r), res->data, len);
 }
 
 /* ---- reads for the kernel's page cache ---- */
@@ -186,8 +190,7 @@ static void pages_done(struct request *r, const struct fs_result *res)
 		return;
 	}
 	pages_note_read(r->mount, r->inode, r->args.offset, r->args.size, res);
-	(void)fuse_reply_buf(request_take(r), res->data,
-	                     res->data_len < r->args.size ? res->data_len : r->args.size);
+	reply_with_data(r, res);
 }
 
 static void read_pages(fuse_req_t req, struct request_args a)
@@ -251,8 +254,10 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse
 	if (virtual_is(ino)) {
 		virtual_read(req, size, off, a.file);
 	} else if (fi->lock_owner != 0 && past_has(c.mount, ino)) {
+		/* The open file keeps no copy of an old version (reading.h). That version never changes, and it must
+		 * become unreadable as soon as `raftctl destroy` erases it. */
 		a.op = read_op(ino, a.offset, size);
-		a.done = past_read_done;
+		a.done = reply_with_data;
 		request_start(c.mount, req, &a);
 	} else if (fi->lock_owner != 0) {
 		read_ahead_note_read(&a.file->read_ahead, a.offset, size, mount_now_ms(c.mount));

@@ -23,6 +23,7 @@
 #include "stale_reads.h"
 #include "timeouts.h"
 #include "../locks/truncation.h"
+#include "usage.h"
 #include "waiting.h"
 #include "../open_files/writing.h"
 #include "../../../src/base/mem.h"
@@ -206,6 +207,8 @@ void request_end(struct request *r, const struct fs_result *res)
 	timeouts_note_end(r, code);
 	outage_note_end(r, code);
 	commands_note_end(r);
+	if (m->usage != NULL)
+		usage_note_end(r, &shown);
 	if (i != NULL)
 		locks_note_token_result(r, &shown);
 	if (i != NULL)

@@ -348,6 +348,7 @@ struct mount {
 	struct past_walks walks;
 	struct commands commands;
 
+	struct usage *usage; /* NULL: nobody runs `raftctl top` */
 	uint64_t n_sent[FS_OP_KINDS_END]; /* number of sent requests, by enum fs_op_kind */
 
 	struct buf last_error; /* for .raft/last_error; empty: none */

@@ -57,6 +57,8 @@ struct call {
 	/* The memory that the call has reserved for the result of its change; 0: the change returns no values. */
 	size_t reserved_bytes;
 	uint64_t queued_ms;
+	uint64_t counted_since_ms; /* when the operation began; 0: `raftctl top` does not count it */
+	bool is_commit;
 	call_fn then;
 	uint64_t deadline_ms;
 	raft_index min_index;

@@ -93,6 +93,7 @@ static bool get_deferred_value(void *call, uint64_t ino, uint64_t offset, uint64
 {
 	const struct call *c = call;
 
+	call_usage_add_bytes(c, len);
 	return replica_get_value(c->api->calls->replica, c->id, ino, offset, len, out);
 }
 
@@ -109,6 +110,7 @@ void call_set_result(struct call *c, const struct fs_result *result)
 	buf_put(&c->result_bytes, result->data, result->data_len);
 	c->result = *result;
 	c->result.data = c->result_bytes.data;
+	call_usage_end(c);
 	call_wake(c);
 	call_count_memory(c);
 	budget_enforce(c->memory.account->budget, RESULTS_BYTES_MAX);
@@ -276,6 +278,7 @@ static void send_to_leader(struct call *c, const struct fs_op *op, call_fn next)
 		all->leader = new_leader_client(c->api);
 	call_release_values(c);
 	call_set_state(c, CALL_AT_LEADER);
+	call_usage_begin(c, fs_op_is_write(op->kind));
 	c->then = next;
 	c->at_leader = client_submit(all->leader, op, c->timeout_ms, on_leader_result, c);
 	client_act_for(c->at_leader, c->rights.caller, c->rights.author);
@@ -369,6 +372,7 @@ void call_read(struct call *c, call_fn next)
 		return;
 	call_release_values(c);
 	call_set_state(c, CALL_MUST_READ);
+	call_usage_begin(c, false);
 	c->then = next;
 	c->deadline_ms = api_now_ms(c->api) + c->timeout_ms;
 	c->min_index = c->serializable ? c->api->acknowledged : 0;

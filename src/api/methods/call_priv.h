@@ -46,4 +46,11 @@ void call_try_read(struct call *c);
 /* Notify the replica that the call's answer will fetch no more values, so that the replica can release them. */
 void call_release_values(struct call *c);
 
+/* call_usage.c */
+/* Call these when an operation begins, and when it has its result. */
+void call_usage_begin(struct call *c, bool is_commit);
+void call_usage_end(struct call *c);
+void call_usage_add_bytes(const struct call *c,
+                          uint64_t bytes); /* of a value that the result does not contain */
+
 #endif

@@ -15,7 +15,20 @@ void presence_report_to(const struct presence *p, struct link *l)
 	if (report.state == WIRE_MOUNT_OK && p->leader->target == NULL)
 		report.state = WIRE_MOUNT_NO_LEADER;
 	report.lost_locks = p->lost_locks;
+	report.counts_activity = p->on_top != NULL;
 	link_send(l, FRAME_MOUNT, &report);
+}
+
+void presence_answer_top(const struct presence *p, struct link *l, const struct wire_top *question)
+{
+	struct buf sample = {0};
+
+	if (p->on_top == NULL || !l->lists_mounts)
+		return;
+	p->on_top(p->on_top_ctx, question->rows_max, &sample);
+	link_send(l, FRAME_TOP,
+	          &(struct wire_top){.sample = sample.data, .sample_len = (uint32_t)sample.len});
+	buf_free(&sample);
 }
 
 static void report_to_all(struct presence *p)

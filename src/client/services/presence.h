@@ -1,4 +1,4 @@
-/* The client of a mount reports the state of the mount to all nodes, for `raftctl status`. */
+/* The client of a mount reports the state of the mount to all nodes, for `raftctl status` and `raftctl top`. */
 #ifndef RFS_CLIENT_PRESENCE_H
 #define RFS_CLIENT_PRESENCE_H
 
@@ -12,6 +12,8 @@ struct presence {
 	/* The state to report. Its mount_point is "" if the client does not belong to a mount. */
 	struct wire_mount mount;
 	struct wire_lost_locks lost_locks;
+	client_top_cb on_top; /* NULL: the mount does not count */
+	void *on_top_ctx;
 	uint64_t at_ms;  /* time of the next report */
 	bool had_leader; /* a leader was known at the last report */
 };
@@ -19,6 +21,7 @@ struct presence {
 /* Implements client_set_mount(). */
 void presence_set(struct presence *p, const struct wire_mount *mount);
 void presence_report_to(const struct presence *p, struct link *l);
+void presence_answer_top(const struct presence *p, struct link *l, const struct wire_top *question);
 void presence_end(struct presence *p); /* report that the mount was unmounted */
 void presence_work(struct presence *p);
 uint64_t presence_due(const struct presence *p);

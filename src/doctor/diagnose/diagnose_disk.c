@@ -81,12 +81,19 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	return is_full;
 }
 
+static void advise_finding_load(struct report *r)
+{
+	report_explained(r, STEP_EXAMINE, SHELL_LITERAL("raftctl top --once"),
+	                 "shows the programs and files that keep the cluster busy");
+}
+
 static void advise_faster_disk(struct report *r)
 {
 	report_explained(
 	        r, STEP_EXAMINE, SHELL_LITERAL("vmstat 1 3"),
 	        "the bi, bo and wa columns show whether other programs keep the disk busy. Move "
 	        "such programs to another disk, or give the node a faster disk");
+	advise_finding_load(r);
 }
 
 /* Returns a sentence that tells the user how the slow disk of this node affects the cluster. */
@@ -110,13 +117,15 @@ static void report_starved_node(struct diagnosis *d, const struct survey_node *n
 	           "node %llu is not getting enough CPU time: an fsync takes %.1f ms, and "
 	           "the node spends most of that time waiting for a CPU",
 	           ull(n->at.id), ms);
-	if (is_own)
-		report_explained(d->report, STEP_EXAMINE, SHELL_LITERAL("vmstat 1 3"),
-		                 "if the idle time in the id column is near 0, other programs keep "
-		                 "the CPUs busy. Otherwise raise the CPU limit of the node, such "
-		                 "as CPUQuota= in systemd or --cpus in Docker");
-	else
+	if (!is_own) {
 		advise_doctor_on(d, n);
+		return;
+	}
+	report_explained(d->report, STEP_EXAMINE, SHELL_LITERAL("vmstat 1 3"),
+	                 "if the idle time in the id column is near 0, other programs keep "
+	                 "the CPUs busy. Otherwise raise the CPU limit of the node, such "
+	                 "as CPUQuota= in systemd or --cpus in Docker");
+	advise_finding_load(d->report);
 }
 
 /* If the node's own status says that its disk is slow, report that and return true. */

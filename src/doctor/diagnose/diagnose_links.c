@@ -19,9 +19,10 @@ static void advise_examining(struct report *r, uint32_t fault, const char *from,
 		                 "both hosts, or fix the MTU of the tunnel between them",
 		                 from);
 	else if (fault == WIRE_LINK_SLOW)
-		report_explained(r, STEP_FIX, SHELL_LITERAL("raftctl log"),
-		                 "shows which files were written recently. If they are large, the "
-		                 "hosts need a faster link");
+		report_explained(
+		        r, STEP_FIX, SHELL_LITERAL("raftctl top --once --sort bytes"),
+		        "shows which programs and files cause the traffic. If it is needed, the "
+		        "hosts need a faster link");
 	else
 		report_elsewhere(r, STEP_EXAMINE, SHELL_LINE("ping", "-c", "60", to),
 		                 "on %s. Check the cables, switches, tunnels and firewalls on the "

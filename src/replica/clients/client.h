@@ -31,6 +31,7 @@ struct replica_client {
 	raft_index listed_index; /* it knows the changed objects up to here; 0: it needs no lists */
 	uint64_t session, moved_bytes; /* see clients_find_moving() */
 	struct seen_check seen;
+	struct top_mount *top_mount; /* NULL: it is not a mount that counts for itself */
 };
 
 struct clients *clients_new(struct core *core);

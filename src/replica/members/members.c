@@ -69,7 +69,7 @@ void members_free(struct members *ms)
 static bool needs_nonce(enum wire_admin_kind kind)
 {
 	return kind != WIRE_ADMIN_ROSTER && kind != WIRE_ADMIN_MOUNTS && kind != WIRE_ADMIN_SUSPEND &&
-	       kind != WIRE_ADMIN_TAKE_OVER;
+	       kind != WIRE_ADMIN_TAKE_OVER && kind != WIRE_ADMIN_TOP;
 }
 
 bool members_check_nonce(struct members *ms, struct replica_client *c, const struct wire_admin *ask)

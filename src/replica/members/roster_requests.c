@@ -222,6 +222,7 @@ static int change_roster(const struct roster_requests *rr, struct roster *next,
 	case WIRE_ADMIN_REMOVE:
 	case WIRE_ADMIN_TRANSFER:
 	case WIRE_ADMIN_MOUNTS:
+	case WIRE_ADMIN_TOP:
 	case WIRE_ADMIN_SWITCH:
 	case WIRE_ADMIN_PREFER:
 	case WIRE_ADMIN_SPLIT_LOST:

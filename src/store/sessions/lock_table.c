@@ -5,7 +5,17 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../records/authors.h"
 #include "session.h"
+
+struct past_stamp lock_requester(const struct store *s, const struct record_lock *r)
+{
+	const struct record_stamp stamp = {.author = r->author,
+	                                   .author_uid = r->author_uid,
+	                                   .source = {.program = r->program, .user = r->user}};
+
+	return store_stamp_export(s, &stamp);
+}
 
 /* ---- files and holders ---- */
 

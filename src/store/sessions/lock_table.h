@@ -70,6 +70,9 @@ static inline bool lock_is_suspended(const struct record_lock *r)
 	return (r->flags & RECORD_LOCK_SUSPENDED) != 0;
 }
 
+/* Who has asked for the lock. The strings are borrowed until the store is closed. */
+struct past_stamp lock_requester(const struct store *s, const struct record_lock *r);
+
 struct lock_file *lock_file_find(const struct store *s, uint64_t ino); /* NULL: none */
 struct lock_file *lock_file_get(struct store *s, uint64_t ino);        /* created if missing */
 /* Free `f` if the file has neither locks nor waiting requests. */

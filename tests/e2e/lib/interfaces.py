@@ -93,6 +93,7 @@ COMMANDS = """
     = member list
     = status
       monitor --once
+      top --once
       transfer 1
       transfer 8
       connect {address}

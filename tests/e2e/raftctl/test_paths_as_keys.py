@@ -56,7 +56,7 @@ TAKE_KEYS = [
     ("log {file}", "removed +{key}/file", []),
 ]
 TAKE_NO_KEY = """reconfigure
-init join token upgrade move leave status doctor monitor leader snapshot backups backup restore check member transfer
+init join token upgrade move leave status doctor monitor top leader snapshot backups backup restore check member transfer
     rebuild recover merge config cert group whoami demo cluster bench suspend shell connect getleader
     drill switchover takeover rejoin split prefer""".split()
 

@@ -216,6 +216,8 @@ suspend 1 -5 | not -5
 suspend 1 100000 | 3600
 monitor x | too many
 monitor | terminal
+top x | too many
+top --sort size | --sort must be
 cluster | too few
 cluster frob | frob
 cluster restart | ID of the node

@@ -508,10 +508,7 @@ int store_op_lock_await(struct store *s, const struct fs_op *op, struct fs_resul
 
 static void put_requester(struct store *s, const struct record_lock *r)
 {
-	const struct record_stamp stamp = {.author = r->author,
-	                                   .author_uid = r->author_uid,
-	                                   .source = {.program = r->program, .user = r->user}};
-	const struct past_stamp who = store_stamp_export(s, &stamp);
+	const struct past_stamp who = lock_requester(s, r);
 
 	past_stamp_put(&s->out, &who);
 }
