@@ -18,8 +18,8 @@ TOKEN = re.compile(rf"/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])+'|((?:{STRING}|{MACRO})
 DEFINITION = re.compile(rf"^#define (\w+)((?:(?:[ \t]|\\\n)+(?:{STRING}|{MACRO}))+)", re.M)
 ONE_LINE_FORMAT = re.compile(rf'\brfs_err_(?:set|prefix)\([^";]*({STRING}(?:\s*(?:{STRING}|{MACRO}))*)')
 # A call of a function that escapes its text with shell_put_explanation().
-EXPLAINING_CALL = re.compile(rf'\b(?:report_(?:explained|elsewhere|task|remark)|advise_\w+|ctl_offer\w*|offer_print|failure_offer\w*)'
-                             rf'\((?:{STRING}|[^";{{])*;'
+EXPLAINING_CALL = re.compile(rf'\b(?:report_(?:explained|elsewhere|task|remark)|advise_\w+|ctl_offer\w*|offer_print|offer_show|'
+                             rf'failure_offer\w*)\((?:{STRING}|[^";{{])*;'
                              rf'|^CONDITION\((?:{STRING}|[^"])*?\)$', re.M)
 
 # These names are not English words, so they always begin a command.

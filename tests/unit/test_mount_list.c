@@ -5,6 +5,8 @@
 #include "../../src/base/fields.h"
 #include "../../src/base/mem.h"
 #include "../../src/raftctl/admin/host_table.h"
+#include "../../src/raftctl/admin/status_screen.h"
+#include "../../src/raftctl/core/layout.h"
 #include "../../src/cluster/mount_list.h"
 #include "../../src/replica/clients/mount_table.h"
 
@@ -217,6 +219,49 @@ START_TEST(test_the_text_stays_short_and_printable_and_shows_faults_first)
 }
 END_TEST
 
+/* Put the screen of `raftctl status` into `text`, check its width, and return its number of lines. */
+static size_t show_screen(bool shows_all)
+{
+	static const struct survey no_nodes;
+	const struct terminal t = {.is_for_person = true, .columns = 80};
+	size_t lines = 0;
+	struct verdict v;
+
+	buf_clear(&text);
+	verdict_begin(&v, &no_nodes);
+	status_screen_put(&(struct status_screen){&t, &no_nodes, &list, &v, "", shows_all, false},
+	                  &text);
+	verdict_end(&v);
+	buf_put_u8(&text, 0);
+	for (const char *at = (const char *)text.data; *at != '\0'; at = strchr(at, '\n') + 1) {
+		ck_assert_uint_le(layout_measure(at, strcspn(at, "\n")), 80);
+		lines++;
+	}
+	ck_assert_ptr_null(strchr((const char *)text.data, '\033'));
+	return lines;
+}
+
+START_TEST(test_fifty_hosts_fit_on_one_screen_with_the_faults_first)
+{
+	for (size_t i = 0; i < 50; i++) {
+		char name[64];
+
+		(void)snprintf(name, sizeof(name), "東京東京東京東京東京東京東京東京\033-web-%02zu",
+		               i);
+		report(0, i, name, "/mnt/a/long/path/to/the/shared/directory",
+		       i == 49 ? WIRE_MOUNT_NO_LEADER : WIRE_MOUNT_OK, 0);
+		if (i == 49)
+			report(0, 50, name, "/second", WIRE_MOUNT_OK, 0);
+	}
+	ck_assert_uint_eq(fetch(NULL, 0), 51);
+	ck_assert_uint_le(show_screen(false), 24);
+	assert_shown("-web-49      -  client  -      1/2 no leader");
+	assert_shown("and 38 more hosts, 38 of them ok");
+	ck_assert_uint_gt(show_screen(true), 100);
+	assert_shown("-web-48      -  client");
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("mount_list");
@@ -235,6 +280,7 @@ int main(void)
 	tcase_add_test(c, test_the_roster_adds_silent_hosts_and_removes_those_that_have_left);
 	tcase_add_test(c, test_the_table_is_bounded_for_a_connection_a_host_and_all_hosts);
 	tcase_add_test(c, test_the_text_stays_short_and_printable_and_shows_faults_first);
+	tcase_add_test(c, test_fifty_hosts_fit_on_one_screen_with_the_faults_first);
 	suite_add_tcase(s, c);
 	srunner_run_all(r, CK_ENV);
 	failed = srunner_ntests_failed(r);

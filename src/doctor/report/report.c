@@ -35,6 +35,16 @@ static const char *const result_names[] = {[FINDING_OK] = "ok",
                                            [FINDING_WARNING] = "warning",
                                            [FINDING_PROBLEM] = "problem"};
 
+const char *report_check_name(enum report_check check)
+{
+	return check_names[check];
+}
+
+const char *report_result_name(enum finding_result result)
+{
+	return result_names[result];
+}
+
 /* ---- strings ---- */
 
 /* Returns a copy of `text` that the report owns, or NULL if `text` is NULL. */
@@ -366,16 +376,21 @@ static bool has_awkward_name(const struct finding *f)
 	return is_awkward;
 }
 
+void report_put_finding(const struct finding *f, struct buf *out)
+{
+	if (has_awkward_name(f))
+		shell_put_explanation(out, f->text);
+	else
+		buf_printf(out, "%s", f->text);
+}
+
 void report_put_text(const struct report *r, struct buf *out)
 {
 	for (size_t i = 0; i < r->n_findings; i++) {
 		const struct finding *f = &r->findings[i];
 
 		buf_printf(out, "%-9s%-14s", result_names[f->result], check_names[f->check]);
-		if (has_awkward_name(f))
-			shell_put_explanation(out, f->text);
-		else
-			buf_printf(out, "%s", f->text);
+		report_put_finding(f, out);
 		buf_printf(out, "\n");
 		for (size_t k = 0; k < f->n_steps; k++)
 			put_step(&f->steps[k], out);

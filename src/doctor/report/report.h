@@ -131,6 +131,10 @@ void report_add_cluster_options(const struct report *r, struct shell_line *comma
 /* Returns `command` with those options. */
 struct shell_line report_on_cluster(const struct report *r, struct shell_line command);
 
+const char *report_check_name(enum report_check check);
+const char *report_result_name(enum finding_result result);
+/* Append the text of `f`, escaped if pasting it into a shell could run a command. */
+void report_put_finding(const struct finding *f, struct buf *out);
 void report_put_text(const struct report *r, struct buf *out);
 json_t *report_to_json(const struct report *r); /* the caller frees the result */
 void report_clear(struct report *r);

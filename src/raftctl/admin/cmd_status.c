@@ -2,27 +2,19 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/minmax.h"
 #include "../../cluster/mount_list.h"
 #include "../../status/history_loss.h"
 #include "../core/backup_status.h"
 #include "../core/output.h"
 #include "../sync/rollout.h"
 #include "host_table.h"
+#include "status_screen.h"
 
 #define STATUS_TIMEOUT_MS 2000u
 #define STATUS_GRACE_MS   700u /* how long to wait for other nodes after the first answer */
 #define FACT_COLUMNS      "id\taddress\trole\tterm\tlast\tcommit\tapplied\tdigest\t"
-
-/* Get the reason why a node does not answer, without its address, which has its own column. */
-static const char *reason_of(const struct survey_node *n, const char *address)
-{
-	const char *text = n->err.msg;
-	size_t len = strlen(address);
-
-	return strncmp(text, address, len) == 0 && strncmp(text + len, ": ", 2) == 0
-	               ? text + len + 2
-	               : text;
-}
+#define LIMITED_NOTE      "to see the mounts of other hosts, use a certificate with the role admin\n"
 
 static void print_table(const struct ctl *ctl, const struct survey *s)
 {
@@ -35,14 +27,11 @@ static void print_table(const struct ctl *ctl, const struct survey *s)
 		const struct wire_status *st = &nodes[i]->status;
 
 		ctl_put_node_cells(&cells, nodes[i], FACT_COLUMNS);
+		host_table_put_protocol(&cells, nodes[i]);
 		if (!nodes[i]->reachable) {
-			buf_printf(&cells, "-\tno: %s\n",
-			           reason_of(nodes[i], survey_node_address(nodes[i])));
+			buf_printf(&cells, "\tno: %s\n", host_table_reason_of(nodes[i]));
 			continue;
 		}
-		buf_printf(&cells, "%u", st->protocol_version);
-		if (st->protocol_version != st->protocol_version_max)
-			buf_printf(&cells, " of %u", st->protocol_version_max);
 		buf_printf(&cells, "\tyes%s%s%s\n", status_disk_is_full(st) ? ", disk full" : "",
 		           st->is_diverged ? ", diverged" : "",
 		           st->is_rolled_back ? ", rolled back" : "");
@@ -57,8 +46,7 @@ static void print_hosts(const struct ctl *ctl, const struct survey *s,
 
 	host_table_put(s, mounts, ctl_has_option(ctl, OPT_MOUNTS), &text);
 	if (text.len > 0 && cluster_is_limited(ctl->cluster))
-		buf_printf(&text, "to see the mounts of other hosts, use a certificate with the "
-		                  "role admin\n");
+		buf_printf(&text, LIMITED_NOTE);
 	if (text.len > 0)
 		(void)printf("\n%.*s\n", (int)text.len, (const char *)text.data);
 	buf_free(&text);
@@ -70,27 +58,28 @@ static bool has_history(const struct wire_status *st)
 	       st->history.mode != PAST_INHERIT;
 }
 
-static void print_history(const struct wire_status *st)
+static void put_history(struct buf *out, const struct wire_status *st)
 {
 	if (st->history.n_points == 0) {
-		(void)printf("history: %s\n", past_mode_name(st->history.mode));
+		buf_printf(out, "history: %s\n", past_mode_name(st->history.mode));
 		return;
 	}
-	(void)printf("history: %s of %s, back to %s%s\n", shown_size(st->history.bytes).text,
-	             shown_size(st->history.bytes_max).text,
-	             shown_local_date(st->history.oldest_ns).text,
-	             st->is_history_short || st->history.is_full
-	                     ? "; it is at its limit: 'raftctl history' shows what uses the space"
-	                     : "");
+	buf_printf(out, "history: %s of %s, back to %s%s\n", shown_size(st->history.bytes).text,
+	           shown_size(st->history.bytes_max).text,
+	           shown_local_date(st->history.oldest_ns).text,
+	           st->is_history_short || st->history.is_full
+	                   ? "; it is at its limit: 'raftctl history' shows what uses the space"
+	                   : "");
 	if (st->history.lost_ns != 0) {
 		const struct history_loss loss = history_loss_of(&st->history);
 
-		(void)printf("history: %s. Get them from a backup. To avoid this in future: %s\n",
-		             loss.what, loss.command);
+		buf_printf(out,
+		           "history: %s. Get them from a backup. To avoid this in future: %s\n",
+		           loss.what, loss.command);
 	}
 }
 
-static void print_store_checks(const struct survey *s)
+static void put_store_checks(struct buf *out, const struct survey *s)
 {
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	const size_t n = survey_sort_nodes(s, nodes);
@@ -110,16 +99,43 @@ static void print_store_checks(const struct survey *s)
 		buf_printf(&text, " ago");
 	}
 	if (text.len > 0)
-		(void)printf("last successful store check:%.*s\n", (int)text.len,
-		             (const char *)text.data);
+		buf_printf(out, "last successful store check:%.*s\n", (int)text.len,
+		           (const char *)text.data);
 	buf_free(&text);
 }
 
-static void print_sites(const struct survey *s)
+/* Like put_store_checks(), but names the nodes only if a store is damaged or has not been checked. */
+static void summarize_store_checks(struct buf *out, const struct survey *s)
+{
+	uint64_t oldest_s = 0;
+	size_t count = 0;
+	bool is_partial = false;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_status *st = &n->status;
+
+		is_partial |= !n->hidden && !n->reachable;
+		if (n->hidden || !n->reachable || st->is_witness)
+			continue;
+		if (st->is_damaged || st->checked_s == 0) {
+			put_store_checks(out, s);
+			return;
+		}
+		oldest_s = max_u64(oldest_s, backup_status_age_s(st, st->checked_s));
+		count++;
+	}
+	if (count == 0)
+		return;
+	buf_printf(out, "store checks: %s, the oldest ",
+	           is_partial ? "passed on the nodes that respond" : "all passed");
+	backup_status_put_age(out, oldest_s);
+	buf_printf(out, " ago\n");
+}
+
+static void put_sites(struct buf *out, const struct survey *s)
 {
 	const struct wire_status *st = view_members(s);
 	raft_id preferred[WIRE_MEMBERS_MAX];
-	struct buf text = {0};
 	size_t n = 0;
 
 	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
@@ -129,38 +145,70 @@ static void print_sites(const struct survey *s)
 			preferred[n++] = m->id;
 		if (!wire_member_is_standby(m))
 			continue;
-		buf_printf(&text, "standby: ");
-		status_put_node(&text, s, m->id);
-		buf_printf(&text, " is ");
-		standbys_put_age(standbys_age_of(s, m->id), &text);
-		buf_printf(&text, "\n");
+		buf_printf(out, "standby: ");
+		status_put_node(out, s, m->id);
+		buf_printf(out, " is ");
+		standbys_put_age(standbys_age_of(s, m->id), out);
+		buf_printf(out, "\n");
 	}
 	if (n > 0) {
-		buf_printf(&text, "preferred as the leader: ");
-		survey_put_nodes(&text, s, preferred, n);
-		buf_printf(&text, "\n");
+		buf_printf(out, "preferred as the leader: ");
+		survey_put_nodes(out, s, preferred, n);
+		buf_printf(out, "\n");
 	}
-	ctl_print_buf(&text);
 }
 
-static void print_text(const struct ctl *ctl, const struct survey *s,
-                       const struct mount_list *mounts, const struct verdict *v)
+/* Append the lines that follow the tables. */
+static void put_notes(struct buf *out, const struct ctl *ctl, const struct survey *s, bool is_brief)
 {
+	put_sites(out, s);
+	if (has_history(survey_newest_status(s)))
+		put_history(out, survey_newest_status(s));
+	if (!cluster_is_witness(ctl->cluster)) { /* the nodes do not tell a witness these things */
+		(is_brief ? summarize_store_checks : put_store_checks)(out, s);
+		backup_status_put_lines(s, out);
+	}
+	if (survey_is_restricted(s))
+		buf_printf(out,
+		           "the cluster is restricted: 'raftctl access list' shows who may read "
+		           "and write\n");
+}
+
+static void print_for_script(const struct ctl *ctl, const struct survey *s,
+                             const struct mount_list *mounts, const struct verdict *v)
+{
+	struct buf notes = {0};
+
 	print_table(ctl, s);
 	if (!s->answered)
 		return;
 	print_hosts(ctl, s, mounts);
-	print_sites(s);
-	if (has_history(survey_newest_status(s)))
-		print_history(survey_newest_status(s));
-	if (!cluster_is_witness(ctl->cluster)) { /* the nodes do not tell a witness these things */
-		print_store_checks(s);
-		backup_status_print(s);
-	}
-	if (survey_is_restricted(s))
-		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
-		           "and write");
+	put_notes(&notes, ctl, s, false);
+	ctl_print_buf(&notes);
 	verdict_print(v);
+}
+
+static void print_for_person(const struct ctl *ctl, const struct terminal *t,
+                             const struct mount_list *mounts, const struct verdict *v)
+{
+	struct status_screen screen = {
+	        .terminal = t,
+	        .survey = v->survey,
+	        .mounts = mounts,
+	        .verdict = v,
+	        .shows_all_mounts = ctl_has_option(ctl, OPT_MOUNTS),
+	        .shows_raft = ctl_has_option(ctl, OPT_RAFT),
+	};
+	struct buf notes = {0}, text = {0};
+
+	if (v->survey->answered && cluster_is_limited(ctl->cluster))
+		buf_printf(&notes, LIMITED_NOTE);
+	if (v->survey->answered)
+		put_notes(&notes, ctl, v->survey, true);
+	screen.notes = notes.len > 0 ? (const char *)notes.data : "";
+	status_screen_put(&screen, &text);
+	ctl_print_buf(&text);
+	buf_free(&notes);
 }
 
 static void print_json(const struct ctl *ctl, const struct survey *s,
@@ -229,7 +277,7 @@ static void judge_rollouts(struct ctl *ctl, const struct survey *s, uint64_t tim
 	sync_summaries_free(&all);
 }
 
-static int status_run(struct ctl *ctl)
+static int show_status(struct ctl *ctl, const struct terminal *t)
 {
 	uint64_t given_ms = ctl->args.target.timeout_ms;
 	struct survey *s =
@@ -245,7 +293,12 @@ static int status_run(struct ctl *ctl)
 	host_table_judge_mounts(s, &mounts, &v);
 	judge_backups(s, &v);
 	judge_rollouts(ctl, s, given_ms != 0 ? given_ms : STATUS_TIMEOUT_MS, &v);
-	(ctl->args.json ? print_json : print_text)(ctl, s, &mounts, &v);
+	if (ctl->args.json)
+		print_json(ctl, s, &mounts, &v);
+	else if (t->is_for_person)
+		print_for_person(ctl, t, &mounts, &v);
+	else
+		print_for_script(ctl, s, &mounts, &v);
 	verdict_end(&v);
 	free(mounts.at);
 	if (s->answered)
@@ -257,18 +310,47 @@ static int status_run(struct ctl *ctl)
 	                 "To find the cause, run: raftctl doctor");
 }
 
+static int status_run(struct ctl *ctl)
+{
+	struct terminal t;
+
+	return terminal_detect(ctl, &t) == CTL_DONE ? show_status(ctl, &t) : CTL_USAGE;
+}
+
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_MOUNTS, "list all mounts, even if there are many"),
+        OPTION_FLAG(OPT_RAFT, "also show Raft's terms, indexes and digests"),
+        TERMINAL_OPTIONS,
         {0},
 };
 
 static const char details[] =
         "  raftctl status\n"
+        "  watch --color raftctl status --color\n"
         "  raftctl status --json | jq '.nodes[] | select(.health != \"ok\")'\n"
         "\n"
-        "Prints each node's own view, so it also works without a majority.\n"
+        "Prints each node's own view, so it also works without a quorum. It then still exits\n"
+        "with 0. For cron and Nagios, use 'raftctl doctor', which exits with 1 on a problem.\n"
         "\n"
-        "  role       leader, follower, candidate or witness\n"
+        "Typed into a shell, or with --color, it begins with the verdict:\n"
+        "\n"
+        "  Healthy    all nodes and mounts work; if there are warnings: \"Working, with warnings\"\n"
+        "  Degraded   writes succeed, but something has failed\n"
+        "  Critical   writes may fail, or the data of the nodes differs\n"
+        "  Unknown    the nodes refuse the connection from this host\n"
+        "\n"
+        "One line for each host follows:\n"
+        "\n"
+        "  role       leader, follower, candidate, witness, learner or standby; voter: it does\n"
+        "             not respond; client: the host only mounts\n"
+        "  state      ok, or the fault of the host's node\n"
+        "  mount      the state of its mounts; \"1/3 lost\": one of three is lost\n"
+        "  lag        committed log entries that the node has not applied; for a standby, a time\n"
+        "  free       free space on the disk of the node\n"
+        "\n"
+        "Scripts and pipes get a table of the nodes, a table of the mounts, and the verdict in\n"
+        "the last line. That first table and --raft show:\n"
+        "\n"
         "  term       number of the latest election that the node knows\n"
         "  last       index of the last log entry\n"
         "  commit     index of the last entry that the node knows to be committed\n"
@@ -279,8 +361,7 @@ static const char details[] =
         "             \"diverged\": its data differs from that of other nodes; \"rolled back\":\n"
         "             it lost changes that it once had, and is catching up\n"
         "\n"
-        "The second table shows the hosts and their mounts. Without the role admin or node, it\n"
-        "has only this host's mounts. A mount is ok, or:\n"
+        "Without the role admin or node, only this host's mounts are shown. A mount is ok, or:\n"
         "\n"
         "  stale      it cannot reach a majority, and serves possibly old data if it can\n"
         "  no leader  it cannot reach a leader, so calls wait or fail\n"
@@ -295,11 +376,11 @@ static const char details[] =
         "Each node checks its store at startup and then daily; one line shows the last checks.\n"
         "The lines \"backup\" name the newest daily backup, and each host whose backups fail.\n"
         "\n"
-        "The last line says how many more voters may fail before writes stop. A voter counts\n"
+        "The verdict says how many more voters may fail before writes stop. A voter counts\n"
         "as failed if it is down, cut off from the leader or catching up, if its store is\n"
         "damaged or has diverged, or if its disk is full or hangs. Broken links between voters\n"
         "count too. In JSON this is \"survives_failures\", which is null while the cluster does\n"
-        "not accept writes. If the state of some voters is unknown, the line says \"as far as\n"
+        "not accept writes. If the state of some voters is unknown, it says \"as far as\n"
         "this host can see\" (\"partial_view\"). After a warning, 'raftctl doctor' finds the\n"
         "cause.\n"
         "\n"
@@ -308,8 +389,9 @@ static const char details[] =
         "is unhealthy or stays behind. Mounts and rollouts that cannot be read also cause one.\n"
         "\n"
         "Waits up to 2 s for the nodes, longer on a degraded link. --timeout overrides this.\n"
-        "Exit codes: 0 at least one node responded; 1 the data of the nodes differs; 2 wrong\n"
-        "usage or configuration; 3 no node responded; 4 permission denied.\n";
+        "Exit codes: 0 at least one node responded, even without a quorum; 1 the data of the\n"
+        "nodes differs; 2 wrong usage or configuration; 3 no node responded; 4 permission\n"
+        "denied.\n";
 
 const struct ctl_command cmd_status = {
         .name = "status",

@@ -27,7 +27,7 @@ static void put_cell(struct buf *cells, const char *text)
 	buf_printf(cells, "%s\t", text[0] == '\0' ? "-" : "");
 }
 
-static void put_duration(struct buf *out, uint64_t ms)
+void host_table_put_duration(struct buf *out, uint64_t ms)
 {
 	const uint64_t s = ms / 1000;
 
@@ -39,9 +39,8 @@ static void put_duration(struct buf *out, uint64_t ms)
 		buf_printf(out, "%llu h", ull(s / 3600));
 }
 
-/* Append the state of mount `m`, and what it means for users. `node` is the status of the node on the same host, or
- * NULL. */
-static void put_state(struct buf *out, const struct wire_mount *m, const struct survey_node *node)
+void host_table_put_state(struct buf *out, const struct wire_mount *m,
+                          const struct survey_node *node)
 {
 	const char *fallback =
 	        m->fallback == WIRE_FALLBACK_COPY ? "its saved copy" : "its host's node";
@@ -59,14 +58,14 @@ static void put_state(struct buf *out, const struct wire_mount *m, const struct 
 	case WIRE_MOUNT_UNMOUNTED:
 	case WIRE_MOUNT_LOST:
 		buf_printf(out, ": last seen ");
-		put_duration(out, m->silent_ms);
+		host_table_put_duration(out, m->silent_ms);
 		buf_printf(out, " ago");
 		if (m->state == WIRE_MOUNT_LOST && m->fallback != WIRE_FALLBACK_NONE)
 			buf_printf(out, "; either dead, or serving stale reads from %s", fallback);
 		return;
 	case WIRE_MOUNT_UNKNOWN:
 		buf_printf(out, ": no report for at least ");
-		put_duration(out, m->silent_ms);
+		host_table_put_duration(out, m->silent_ms);
 		return;
 	}
 }
@@ -76,19 +75,45 @@ static bool is_same_place(const struct wire_mount *a, const struct wire_mount *b
 	return strcmp(a->host, b->host) == 0 && strcmp(a->mount_point, b->mount_point) == 0;
 }
 
+void host_table_put_owner(struct buf *out, const struct mount_list *mounts, size_t i)
+{
+	const struct wire_mount *m = &mounts->at[i];
+
+	if ((i > 0 && is_same_place(m, m - 1)) || (i + 1 < mounts->n && is_same_place(m, m + 1))) {
+		text_put_escaped(out, m->hostname, strlen(m->hostname));
+		buf_printf(out, " as ");
+	}
+}
+
+const char *host_table_reason_of(const struct survey_node *n)
+{
+	const char *text = n->err.msg, *address = survey_node_address(n);
+	size_t len = strlen(address);
+
+	return strncmp(text, address, len) == 0 && strncmp(text + len, ": ", 2) == 0
+	               ? text + len + 2
+	               : text;
+}
+
+void host_table_put_protocol(struct buf *out, const struct survey_node *n)
+{
+	const struct wire_status *st = &n->status;
+
+	if (!n->reachable)
+		buf_printf(out, "-");
+	else if (st->protocol_version == st->protocol_version_max)
+		buf_printf(out, "%u", st->protocol_version);
+	else
+		buf_printf(out, "%u of %u", st->protocol_version, st->protocol_version_max);
+}
+
 /* Append the row for mount `i`. `node` is the id of the node on the same host, or 0 if there is none. */
 static void put_mount_row(struct table *t, size_t i, raft_id node)
 {
 	const struct wire_mount *m = &t->mounts->at[i];
 
 	t->is_shown[i] = true;
-	if ((i > 0 && is_same_place(m, m - 1)) ||
-	    (i + 1 < t->mounts->n && is_same_place(m, m + 1))) {
-		/* Several machines use the same certificate and mount point, so tell them apart as "HOSTNAME as
-		 * NAME". */
-		text_put_escaped(&t->cells, m->hostname, strlen(m->hostname));
-		buf_printf(&t->cells, " as ");
-	}
+	host_table_put_owner(&t->cells, t->mounts, i);
 	put_cell(&t->cells, m->host);
 	if (node != 0)
 		buf_printf(&t->cells, "%llu\t", ull(node));
@@ -96,7 +121,7 @@ static void put_mount_row(struct table *t, size_t i, raft_id node)
 		put_cell(&t->cells, "");
 	put_cell(&t->cells, m->mount_point);
 	put_cell(&t->cells, m->version);
-	put_state(&t->cells, m, node != 0 ? survey_answer_of(t->survey, node) : NULL);
+	host_table_put_state(&t->cells, m, node != 0 ? survey_answer_of(t->survey, node) : NULL);
 	buf_printf(&t->cells, "\n");
 }
 

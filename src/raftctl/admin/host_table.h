@@ -14,4 +14,17 @@ void host_table_put(const struct survey *s, const struct mount_list *mounts, boo
 void host_table_judge_mounts(const struct survey *s, const struct mount_list *mounts,
                              struct verdict *v);
 
+/* ---- cells that the output for scripts shares with status_screen.h ---- */
+
+/* Append the state of mount `m`, and what it means for users. `node` is the status of the node on the same host, or
+ * NULL. */
+void host_table_put_state(struct buf *out, const struct wire_mount *m,
+                          const struct survey_node *node);
+/* If several machines use the certificate and the mount point of mount `i`, append "HOSTNAME as " to tell them apart. */
+void host_table_put_owner(struct buf *out, const struct mount_list *mounts, size_t i);
+void host_table_put_protocol(struct buf *out, const struct survey_node *n);
+void host_table_put_duration(struct buf *out, uint64_t ms);
+/* Returns why a node does not answer, without its address. */
+const char *host_table_reason_of(const struct survey_node *n);
+
 #endif

@@ -5,15 +5,22 @@
 #include "../../status/facts.h"
 #include "output.h"
 
-void backup_status_print(const struct survey *s)
+static void put_line(struct buf *out, const char *label, struct buf *text)
+{
+	buf_printf(out, "%s: ", label);
+	text_put_printable(out, text->data, text->len);
+	buf_printf(out, "\n");
+	buf_clear(text);
+}
+
+void backup_status_put_lines(const struct survey *s, struct buf *out)
 {
 	struct buf text = {0};
 
 	backup_status_describe(s, &text);
-	text_print(stdout, "backup: %s\n", (const char *)text.data);
-	buf_clear(&text);
+	put_line(out, "backup", &text);
 	if (backup_status_describe_copy(s, &text))
-		text_print(stdout, "backup copy: %s\n", (const char *)text.data);
+		put_line(out, "backup copy", &text);
 	buf_free(&text);
 }
 

@@ -5,8 +5,8 @@
 #include <jansson.h>
 #include "../../client/backup_status.h"
 
-/* Print the lines about backups in the output of `raftctl status`. */
-void backup_status_print(const struct survey *s);
+/* Append the lines about backups in the output of `raftctl status`. */
+void backup_status_put_lines(const struct survey *s, struct buf *out);
 
 json_t *backup_status_newest_json(const struct survey *s);
 

@@ -2,15 +2,50 @@
 #include "ctl.h"
 
 #include <errno.h>
+#include <string.h>
+#include "layout_text.h"
 
 /* ---- messages ---- */
 
-static void begin_notice(const struct ctl *ctl)
+/* Print "raftctl: ", the escaped `text` and `end`. `next` begins the further lines of a wrapped message. */
+static void print_message(const struct ctl *ctl, const char *text, const char *end,
+                          const char *next)
 {
+	struct buf line = {0}, wrapped = {0};
+
+	buf_printf(&line, "raftctl: ");
+	if (ctl->place != NULL) {
+		text_put_printable(&line, ctl->place, strlen(ctl->place));
+		buf_printf(&line, ": ");
+	}
+	buf_printf(&line, "%s%s", text, end);
 	(void)fflush(stdout);
-	(void)fputs("raftctl: ", stderr);
-	if (ctl->place != NULL)
-		text_print(stderr, "%s: ", ctl->place);
+	if (ctl->message_columns == 0)
+		buf_printf(&wrapped, "%s\n", (const char *)line.data);
+	for (char *rest = (char *)line.data; ctl->message_columns > 0 && rest != NULL;)
+		layout_put_wrapped(&wrapped, "", next, strsep(&rest, "\n"), ctl->message_columns);
+	(void)fputs((const char *)wrapped.data, stderr);
+	buf_free(&wrapped);
+	buf_free(&line);
+}
+
+static void print_text_of(const struct ctl *ctl, const struct failure *f, bool may_be_pasted)
+{
+	if (may_be_pasted)
+		print_message(ctl, f->safe_text, "", LAYOUT_GUTTER);
+	else
+		print_message(ctl, f->text, "", "  ");
+}
+
+static void print_offer(const struct ctl *ctl, const char *text, const char *command)
+{
+	struct buf shown = {0};
+
+	text_put_printable(&shown, text, strlen(text));
+	buf_put_u8(&shown, 0);
+	print_message(ctl, (const char *)shown.data, ":", LAYOUT_GUTTER);
+	text_print(stderr, "  %s\n", command);
+	buf_free(&shown);
 }
 
 __attribute__((format(printf, 3, 0))) static void
@@ -19,8 +54,7 @@ print_notice(const struct ctl *ctl, bool may_be_pasted, const char *fmt, va_list
 	struct failure notice = {0};
 
 	(void)failure_vset(&notice, -EINVAL, fmt, ap);
-	begin_notice(ctl);
-	(void)fprintf(stderr, "%s\n", may_be_pasted ? notice.safe_text : notice.text);
+	print_text_of(ctl, &notice, may_be_pasted);
 	failure_free(&notice);
 }
 
@@ -87,15 +121,12 @@ int ctl_report(const struct ctl *ctl, struct failure *f)
 
 	if (f->code == 0)
 		return CTL_DONE;
-	begin_notice(ctl);
-	if (f->remedy == NULL) {
-		(void)fprintf(stderr, "%s\n", may_be_pasted ? f->safe_text : f->text);
-	} else if (f->remedy_needs_cluster) {
-		text_print(stderr, "%s:\n  %s\n", f->text,
-		           ctl_on_same_cluster(ctl, *f->remedy).text);
-	} else {
-		text_print(stderr, "%s:\n  %s\n", f->text, f->remedy->text);
-	}
+	if (f->remedy == NULL)
+		print_text_of(ctl, f, may_be_pasted);
+	else if (f->remedy_needs_cluster)
+		print_offer(ctl, f->text, ctl_on_same_cluster(ctl, *f->remedy).text);
+	else
+		print_offer(ctl, f->text, f->remedy->text);
 	failure_free(f);
 	return (int)status;
 }

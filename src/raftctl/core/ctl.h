@@ -29,6 +29,7 @@ struct ctl {
 	bool reads_script; /* the shell reads commands from a pipe or file on standard input */
 	struct config_node chosen; /* by the shell's command `connect`; port 0: none */
 	const char *place; /* prefix of error messages, such as "line 3"; NULL: none; borrowed */
+	size_t message_columns; /* messages are wrapped at this width; 0: they are not */
 	int stdout_error;  /* errno of the first failed write to standard output; 0: none */
 };
 

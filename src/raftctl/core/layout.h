@@ -1,25 +1,14 @@
-/* Fits text and tables into the width of a terminal. Does no I/O.
- *
- * All text must be escaped already (base/text.h), and may contain the colours of terminal_put(). Widths are in columns
- * of the screen, in which a Chinese character takes two and a combining accent none. The functions that append to `out`
- * end it with a NUL, as buf_printf() does. */
+/* Fits lines and tables into a terminal. Does no I/O. The rules of layout_text.h apply. */
 #ifndef RFS_RAFTCTL_CORE_LAYOUT_H
 #define RFS_RAFTCTL_CORE_LAYOUT_H
 
+#include "layout_text.h"
 #include "terminal.h"
 
 #define LAYOUT_COLUMNS_MAX 16u
 
-size_t layout_width(const char *text);
-/* Append `text`. If it is wider than `width`, "..." replaces its middle, because similar names differ at either end. */
-void layout_put_clipped(struct buf *out, const char *text, size_t width);
-/* Append the line `text` as lines of at most `width` columns. The first begins with `first`, and the others with `next`.
- * Lines break at spaces, and inside a word only if it is longer than a line.
- *
- * A command must stay on one line to be pasted, so it is never broken, and may exceed `width`. A command is what begins
- * with "raftctl " or "sudo ", either in single quotes, or after a colon and up to the end of its sentence. */
-void layout_put_wrapped(struct buf *out, const char *first, const char *next, const char *text,
-                        size_t width);
+/* Append each line of `text` and a newline, and free `text`. For a person, long lines are wrapped and indented. */
+void layout_put_lines(struct buf *out, const struct terminal *t, struct buf *text);
 
 enum column_kind {
 	COLUMN_WORD,   /* is never shortened */

@@ -2,6 +2,7 @@
 #include "offer.h"
 
 #include <errno.h>
+#include "layout.h"
 
 int ctl_offer(const struct ctl *ctl, enum ctl_exit status, const char *command, const char *fmt,
               ...)
@@ -29,14 +30,40 @@ int ctl_offer_on_cluster(const struct ctl *ctl, enum ctl_exit status, struct she
 	return (int)status;
 }
 
-void offer_print(FILE *f, const char *command, const char *fmt, ...)
+__attribute__((format(printf, 4, 0))) static void
+print_offer(FILE *f, const struct terminal *t, const char *command, const char *fmt, va_list ap)
 {
 	struct failure offer = {0};
+	struct buf line = {0}, out = {0};
+
+	(void)failure_voffer(&offer, -EINVAL, command, fmt, ap);
+	terminal_put(&line, t, TONE_PLAIN, "%s:", offer.text);
+	if (t->is_for_person)
+		layout_put_wrapped(&out, "", LAYOUT_GUTTER, (const char *)line.data, t->columns);
+	else
+		buf_printf(&out, "%s\n", (const char *)line.data);
+	buf_printf(&out, "  ");
+	terminal_put(&out, t, TONE_STRONG, "%s", command);
+	(void)fprintf(f, "%s\n", (const char *)out.data);
+	buf_free(&out);
+	buf_free(&line);
+	failure_free(&offer);
+}
+
+void offer_print(FILE *f, const char *command, const char *fmt, ...)
+{
 	va_list ap;
 
 	va_start(ap, fmt);
-	(void)failure_voffer(&offer, -EINVAL, command, fmt, ap);
+	print_offer(f, &(struct terminal){0}, command, fmt, ap);
 	va_end(ap);
-	text_print(f, "%s:\n  %s\n", offer.text, command);
-	failure_free(&offer);
+}
+
+void offer_show(FILE *f, const struct terminal *t, const char *command, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	print_offer(f, t, command, fmt, ap);
+	va_end(ap);
 }

@@ -7,7 +7,7 @@
 #define RFS_RAFTCTL_CORE_OFFER_H
 
 #include "../../base/shell_line.h"
-#include "ctl.h"
+#include "terminal.h"
 
 /* Print the message `fmt` as ctl_error() does, and then the suggested `command` on its own line. Returns `status`. */
 int ctl_offer(const struct ctl *ctl, enum ctl_exit status, const char *command, const char *fmt,
@@ -19,5 +19,8 @@ int ctl_offer_on_cluster(const struct ctl *ctl, enum ctl_exit status, struct she
  * both lines into a shell, so `fmt` must begin with a fixed word that is not a command, such as "To". */
 void offer_print(FILE *f, const char *command, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
+/* The same, but for a person the message is wrapped, and the command is highlighted. */
+void offer_show(FILE *f, const struct terminal *t, const char *command, const char *fmt, ...)
+        __attribute__((format(printf, 4, 5)));
 
 #endif

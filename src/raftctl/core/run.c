@@ -11,6 +11,7 @@
 #include "mistakes.h"
 #include "short_options.h"
 #include "suggest.h"
+#include "terminal.h"
 
 __attribute__((format(printf, 3, 0))) static bool show_dialog(void *ctl, enum dialog_kind kind,
                                                               const char *fmt, va_list ap)
@@ -73,6 +74,18 @@ static int run_function(struct ctl *ctl)
 	return sub != NULL ? sub->run(ctl) : ctl->args.command->run(ctl);
 }
 
+/* A command that has a layout for people also wraps its messages for them. Returns an exit code. */
+static int choose_message_width(struct ctl *ctl)
+{
+	struct terminal t = {0};
+
+	if (option_find(ctl->args.command->options, OPT_COLOR) != NULL &&
+	    terminal_detect(ctl, &t) != CTL_DONE)
+		return CTL_USAGE;
+	ctl->message_columns = t.is_for_person ? t.columns : 0;
+	return CTL_DONE;
+}
+
 static int run_command(struct ctl *ctl)
 {
 	const struct ctl_command *command = ctl->args.command;
@@ -133,8 +146,10 @@ static int confirm_operand(struct ctl *ctl, size_t i)
 
 int ctl_confirm_and_run(struct ctl *ctl)
 {
-	int status = short_options_settle(ctl);
+	int status = choose_message_width(ctl);
 
+	if (status == CTL_DONE)
+		status = short_options_settle(ctl);
 	for (size_t i = 0; status == CTL_DONE && i < ctl->args.n_unescaped; i++)
 		status = confirm_operand(ctl, i);
 	if (status == CTL_DONE)
@@ -145,5 +160,6 @@ int ctl_confirm_and_run(struct ctl *ctl)
 		                   "because it contains text that is not valid UTF-8");
 	if (ctl->cluster->client != NULL && ctl->shell == NULL)
 		connection_close(ctl->connection);
+	ctl->message_columns = 0; /* the shell may run another command */
 	return status;
 }

@@ -1,6 +1,7 @@
 /* The command 'raftctl doctor'. doctor/doctor.h describes its parts. */
 #include "../core/output.h"
 #include "../../doctor/doctor.h"
+#include "report_screen.h"
 
 /* Returns this command with the options that have chosen the host, the cluster and the certificate. */
 static struct shell_line own_command(const struct ctl_args *args)
@@ -18,23 +19,33 @@ static struct shell_line own_command(const struct ctl_args *args)
 static int doctor_run(struct ctl *ctl)
 {
 	const struct shell_line again = own_command(&ctl->args);
-	const struct shell_line options = ctl_on_same_cluster(ctl, (struct shell_line){0});
-	struct report report = {.own_command = again.text, .cluster_options = options.text};
+	const struct shell_line cluster = ctl_on_same_cluster(ctl, (struct shell_line){0});
+	struct report report = {.own_command = again.text, .cluster_options = cluster.text};
 	struct buf text = {0};
+	struct terminal t;
 	int status;
 
+	if (terminal_detect(ctl, &t) != CTL_DONE)
+		return CTL_USAGE;
 	if (doctor_examine(&ctl->args.target, &ctl->dialog, &report) != 0)
 		return ctl_error(ctl, CTL_NO, "interrupted");
-	if (ctl->args.json) {
+	if (ctl->args.json)
 		ctl_json_print(report_to_json(&report));
-	} else {
+	else if (t.is_for_person)
+		report_screen_put(&report, &t, ctl_has_option(ctl, OPT_ALL), &text);
+	else
 		report_put_text(&report, &text);
-		ctl_print_buf(&text);
-	}
+	ctl_print_buf(&text);
 	status = report.n_problems == 0 ? CTL_DONE : CTL_NO;
 	report_clear(&report);
 	return status;
 }
+
+static const struct ctl_option options[] = {
+        OPTION_FLAG(OPT_ALL, "also list the findings that are ok, as for a script"),
+        TERMINAL_OPTIONS,
+        {0},
+};
 
 static const char details[] =
         "  raftctl doctor\n"
@@ -44,6 +55,8 @@ static const char details[] =
         "it. Run it as root, and solve the first problem first. It repairs nothing, and also\n"
         "works without a majority. Each finding is ok, skipped, warning or problem. Before you\n"
         "run a command that is listed under 'only if', check that condition yourself.\n"
+        "Typed into a shell, or with --color, it lists the problems first, and only counts the\n"
+        "findings that are ok. If the cluster is healthy but slow, run 'raftctl top'.\n"
         "\n"
         "  config        the cluster file is valid, and the setup of the host has finished\n"
         "  membership    the cluster has not removed this host\n"
@@ -82,6 +95,7 @@ const struct ctl_command cmd_doctor = {
         .operands = "",
         .summary = "check this host, and say how to solve each problem",
         .details = details,
+        .options = options,
         .offline = true,
         .run = doctor_run,
 };

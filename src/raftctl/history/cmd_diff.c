@@ -4,15 +4,18 @@
 #include <unistd.h>
 #include "../../model/shown.h"
 #include "../core/failed.h"
+#include "../core/layout.h"
 #include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "print.h"
 
 #define OBSTACLES_SHOWN_MAX 10u
+#define KEY_INDENT          "            " /* the column of the keys in a list */
 
 struct diff {
 	struct ctl *ctl;
+	struct terminal terminal;
 	char key[FS_PATH_BYTES_MAX + 1];
 	struct history_diff compared;
 	bool names_only, counts;
@@ -36,17 +39,44 @@ static int print_json(const struct diff *d, const struct history_line *line,
 	return ctl_print_item(d->ctl, o, d->printed);
 }
 
-static int print_text(const struct diff *d, const struct history_line *line,
-                      struct history_patch *p)
+/* Print the line of --name-status or --stat. */
+static int print_name(const struct diff *d, const struct history_line *line,
+                      const struct history_patch *p)
 {
-	if (d->names_only || d->counts) {
-		buf_clear(&p->text);
-		buf_printf(&p->text, "%-10s  ", history_verb_name(line->verb));
-		history_line_put_path(&p->text, line);
-		if (p->added + p->removed > 0)
-			buf_printf(&p->text, "  +%" PRIu64 " -%" PRIu64, p->added, p->removed);
-		buf_printf(&p->text, "%s\n", p->is_incomplete ? "  (contents not kept)" : "");
+	const struct terminal *t = &d->terminal;
+	const char *verb = history_verb_name(line->verb);
+	struct buf action = {0}, rest = {0}, out = {0};
+	int rc;
+
+	terminal_put(&action, t, ctl_tone_of_verb(line->verb), "%s", verb);
+	buf_printf(&action, "%*s", (int)(strlen(KEY_INDENT) - strlen(verb)), "");
+	history_line_put_path(&rest, line);
+	if (p->added + p->removed > 0) {
+		buf_printf(&rest, "  ");
+		terminal_put(&rest, t, TONE_GOOD, "+%" PRIu64, p->added);
+		buf_printf(&rest, " ");
+		terminal_put(&rest, t, TONE_BAD, "-%" PRIu64, p->removed);
 	}
+	buf_printf(&rest, "%s", p->is_incomplete ? "  (contents not kept)" : "");
+	if (t->is_for_person)
+		layout_put_wrapped(&out, (const char *)action.data, KEY_INDENT,
+		                   (const char *)rest.data, t->columns);
+	else
+		buf_printf(&out, "%s%s\n", (const char *)action.data, (const char *)rest.data);
+	rc = ctl_print_lines(d->ctl, &out, false);
+	buf_free(&action);
+	buf_free(&rest);
+	buf_free(&out);
+	return rc;
+}
+
+static int print_text(const struct diff *d, const struct history_line *line,
+                      const struct history_patch *p)
+{
+	if (d->names_only || d->counts)
+		return print_name(d, line, p);
+	if (d->terminal.is_for_person)
+		return ctl_print_patch(d->ctl, &d->terminal, &p->text);
 	return ctl_print_lines(d->ctl, &p->text, isatty(STDOUT_FILENO));
 }
 
@@ -137,7 +167,7 @@ static int take_options(struct diff *d)
 
 	d->names_only = ctl_has_option(d->ctl, OPT_NAME_STATUS);
 	d->counts = ctl_has_option(d->ctl, OPT_STAT);
-	if (status != CTL_DONE)
+	if (status != CTL_DONE || (status = terminal_detect(d->ctl, &d->terminal)) != CTL_DONE)
 		return status;
 	if (from == NULL && a->n_operands == 0)
 		return ctl_usage_error(d->ctl, "diff needs a KEY or --from, such as --from 2h-ago",
@@ -185,6 +215,7 @@ static const struct ctl_option options[] = {
         OPTION_OF(OPERAND_POINT, OPT_TO, "POINT", "the newer state (default: now)"),
         OPTION_FLAG(OPT_NAME_STATUS, "only list the keys that differ"),
         OPTION_FLAG(OPT_STAT, "list the keys, and count the added and removed lines"),
+        TERMINAL_OPTIONS,
         {0},
 };
 
@@ -192,6 +223,7 @@ static const char details[] =
         "  raftctl diff app/db.conf\n"
         "  raftctl diff app/ --from 2h-ago\n"
         "  raftctl diff --from before-upgrade --to 1207 --name-status\n"
+        "  raftctl diff --from yesterday --color | less -R\n"
         "\n"
         "Shows how KEY, or the whole tree, differs between two points in the history. The output\n"
         "is a unified diff with git headers, which 'patch -p1' can apply. Lines that start with\n"

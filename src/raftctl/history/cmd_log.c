@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/units.h"
 #include "../core/failed.h"
+#include "../core/layout.h"
 #include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
@@ -15,9 +16,13 @@
 
 #define RECENT_NS ((int64_t)NS_PER_S * 300 * 86400) /* older dates are printed with their year */
 #define BUSY_NOTE "  (busy: intermediate versions were not kept)"
+#define INDENT    "      " /* of the further lines of a change that is too long for the screen */
+/* For a person, a longer author or program does not widen its column in the following lines. */
+#define PADDED_WIDTH_MAX 16u
 
 struct log {
 	struct ctl *ctl;
+	struct terminal terminal;
 	bool with_patches;
 	const struct past_stamp *stamp; /* of the command that is being printed */
 	uint64_t lines;
@@ -32,13 +37,19 @@ struct log {
 
 /* ---- one line ---- */
 
-static void put_column(struct buf *b, const void *text, size_t len, size_t *width)
+static void put_column(const struct log *l, struct buf *b, const void *text, size_t len,
+                       size_t *width)
 {
 	const size_t begin = b->len;
+	size_t used;
 
 	text_put_escaped(b, len > 0 ? text : "-", len > 0 ? len : 1);
-	*width = MAX(*width, b->len - begin);
-	buf_printf(b, "%*s  ", (int)(*width - (b->len - begin)), "");
+	used = b->len - begin;
+	if (l->terminal.is_for_person)
+		used = layout_measure((const char *)b->data + begin, used);
+	if (!l->terminal.is_for_person || used <= PADDED_WIDTH_MAX)
+		*width = MAX(*width, used);
+	buf_printf(b, "%*s  ", (int)(*width - MIN(*width, used)), "");
 }
 
 static void put_prefix(struct log *l, struct buf *b)
@@ -47,22 +58,51 @@ static void put_prefix(struct log *l, struct buf *b)
 	const bool is_recent = llabs((int64_t)clock_real_ns() - stamp->date_ns) < RECENT_NS;
 	struct buf author = {0};
 
-	buf_printf(b, "%4" PRIu64 "  %s  ", stamp->index,
+	terminal_put(b, &l->terminal, TONE_ACCENT, "%4" PRIu64, stamp->index);
+	buf_printf(b, "  %s  ",
 	           shown_local_date(stamp->date_ns).text + (is_recent ? strlen("2026-") : 0));
 	history_put_host_and_user(&author, stamp);
-	put_column(b, author.data, author.len, &l->author_width);
-	put_column(b, stamp->program.p, stamp->program.len, &l->program_width);
+	put_column(l, b, author.data, author.len, &l->author_width);
+	put_column(l, b, stamp->program.p, stamp->program.len, &l->program_width);
 	buf_free(&author);
+}
+
+static void put_verb(const struct log *l, struct buf *b, enum history_verb verb)
+{
+	terminal_put(b, &l->terminal, ctl_tone_of_verb(verb), "%s", history_verb_name(verb));
+	buf_printf(b, "  ");
+}
+
+/* Print `prefix` and `change` as one line, and free them. If that is too long for a person's screen, `change` begins
+ * a new line, so that nothing is cut. */
+static int print_change(const struct log *l, struct buf *prefix, struct buf *change)
+{
+	const char *left = (const char *)prefix->data, *right = (const char *)change->data;
+	const size_t columns = l->terminal.columns;
+	struct buf out = {0};
+	int rc;
+
+	if (!l->terminal.is_for_person || layout_width(left) + layout_width(right) <= columns) {
+		buf_printf(&out, "%s%s\n", left, right);
+	} else {
+		layout_put_wrapped(&out, "", INDENT, left, columns);
+		layout_put_wrapped(&out, INDENT, INDENT "  ", right, columns);
+	}
+	rc = ctl_print_lines(l->ctl, &out, false);
+	buf_free(&out);
+	buf_free(prefix);
+	buf_free(change);
+	return rc;
 }
 
 static int print_text(struct log *l, const struct history_line *line, bool has_replaced,
                       size_t n_unlisted, const struct buf *patch)
 {
-	struct buf b = {0};
+	struct buf prefix = {0}, b = {0};
 	int rc;
 
-	put_prefix(l, &b);
-	buf_printf(&b, "%s  ", history_verb_name(line->verb));
+	put_prefix(l, &prefix);
+	put_verb(l, &b, line->verb);
 	history_line_put_path(&b, line);
 	if (line->is_sampled)
 		buf_printf(&b, BUSY_NOTE);
@@ -72,11 +112,9 @@ static int print_text(struct log *l, const struct history_line *line, bool has_r
 		buf_printf(&b, "  (with many files: --all lists them)");
 	else if (n_unlisted > 0)
 		buf_printf(&b, "  (with %zu files: --all lists them)", n_unlisted);
-	buf_printf(&b, "\n");
-	buf_put(&b, patch->data, patch->len);
-	rc = ctl_print_lines(l->ctl, &b, true);
-	buf_free(&b);
-	return rc;
+	buf_put_u8(&b, 0);
+	rc = print_change(l, &prefix, &b);
+	return rc == 0 ? ctl_print_patch(l->ctl, &l->terminal, patch) : rc;
 }
 
 static void set_name(json_t *o, const char *field, struct fs_str name)
@@ -133,11 +171,10 @@ static int print_line(void *log, const struct history_line *line, bool has_repla
 static int print_summary(void *log, const struct history_log_summary *s)
 {
 	struct log *l = log;
-	struct buf b = {0};
-	int rc;
+	struct buf prefix = {0}, b = {0};
 
-	put_prefix(l, &b);
-	buf_printf(&b, "%s  ", history_verb_name(s->example->verb));
+	put_prefix(l, &prefix);
+	put_verb(l, &b, s->example->verb);
 	if (s->is_uniform) {
 		buf_printf(&b, "%zu files in ", s->n_names);
 		text_put_escaped(&b, s->dir_len > 0 ? s->example->path : "/", MAX(s->dir_len, 1));
@@ -145,25 +182,20 @@ static int print_summary(void *log, const struct history_log_summary *s)
 		history_line_put_path(&b, s->example);
 		buf_printf(&b, " and %zu more", s->n_names - 1);
 	}
-	buf_printf(&b, "%s\n", s->is_busy ? BUSY_NOTE : "");
-	rc = ctl_print_lines(l->ctl, &b, true);
+	buf_printf(&b, "%s", s->is_busy ? BUSY_NOTE : "");
 	l->lines++;
-	buf_free(&b);
-	return rc;
+	return print_change(l, &prefix, &b);
 }
 
 static int print_omitted(struct log *l)
 {
-	int rc;
+	struct buf b = {0};
 
 	if (l->omitted == 0)
 		return 0;
-	buf_printf(&l->omitted_line, "and %" PRIu64 " more from busy programs: --all lists them\n",
-	           l->omitted);
-	rc = ctl_print_lines(l->ctl, &l->omitted_line, true);
-	buf_clear(&l->omitted_line);
+	buf_printf(&b, "and %" PRIu64 " more from busy programs: --all lists them", l->omitted);
 	l->omitted = 0;
-	return rc;
+	return print_change(l, &l->omitted_line, &b);
 }
 
 static int begin_command(void *log, const struct past_stamp *stamp, bool is_omitted)
@@ -234,7 +266,8 @@ static int log_run(struct ctl *ctl)
 	struct past_status st;
 	int status = ctl_take_folder(ctl, 0, key), rc;
 
-	if (status != CTL_DONE || (status = take_options(ctl, &log)) != CTL_DONE)
+	if (status != CTL_DONE || (status = terminal_detect(ctl, &l.terminal)) != CTL_DONE ||
+	    (status = take_options(ctl, &log)) != CTL_DONE)
 		return status;
 	cluster_send_ahead(ctl->cluster, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
 	history_log_read_ahead(&log);
@@ -269,6 +302,7 @@ static const struct ctl_option options[] = {
                   "only changes by this host, certificate or user: web1, deploy, uid:1000"),
         OPTION_NUMBER(OPT_N, "COUNT", 1, UINT64_MAX, "only the newest COUNT changes"),
         OPTION_FLAG(OPT_ALL, "list every name instead of summaries, including editor swap files"),
+        TERMINAL_OPTIONS,
         {0},
 };
 
@@ -276,6 +310,7 @@ static const char details[] =
         "  raftctl log app/\n"
         "  raftctl log app/db.conf -p -n 1\n"
         "  raftctl log --since 2h --by web1\n"
+        "  raftctl log -p --color | less -R\n"
         "\n"
         "Lists the commands that changed KEY or a key below it, newest first: number, local\n"
         "time, host and user, program, action, and key. The action is created, changed, removed,\n"

@@ -8,23 +8,72 @@
 #include "../core/failed.h"
 #include "../core/json_text.h"
 
+static void put_safe_lines(struct buf *safe, const struct buf *text)
+{
+	for (size_t i = 0, begin = 0; i < text->len; i++) {
+		if (text->data[i] != '\n' && text->data[i] != '\t')
+			continue;
+		text_put_printable(safe, text->data + begin, i - begin);
+		buf_put_u8(safe, text->data[i]);
+		begin = i + 1;
+	}
+}
+
 int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes)
 {
 	struct buf safe = {0};
 	const struct buf *out = escapes ? &safe : text;
 
-	for (size_t i = 0, begin = 0; escapes && i < text->len; i++) {
-		if (text->data[i] != '\n' && text->data[i] != '\t')
-			continue;
-		text_put_printable(&safe, text->data + begin, i - begin);
-		buf_put_u8(&safe, text->data[i]);
-		begin = i + 1;
-	}
+	if (escapes)
+		put_safe_lines(&safe, text);
 	if (out->len > 0 &&
 	    (fwrite(out->data, 1, out->len, stdout) != out->len || fflush(stdout) != 0))
 		ctl_note_stdout_error(ctl);
 	buf_free(&safe);
 	return ferror(stdout) == 0 ? 0 : -EPIPE;
+}
+
+/* A line such as "--- a" is a header before the first hunk, and a removed line inside a hunk. */
+static enum tone tone_of_patch_line(const char *line, bool *is_in_hunk)
+{
+	if (line[0] == '@') {
+		*is_in_hunk = true;
+		return TONE_ACCENT;
+	}
+	*is_in_hunk &= strchr(" +-\\", line[0]) != NULL;
+	if (!*is_in_hunk)
+		return TONE_STRONG;
+	if (line[0] == '+')
+		return TONE_GOOD;
+	return line[0] == '-' ? TONE_BAD : TONE_PLAIN;
+}
+
+int ctl_print_patch(struct ctl *ctl, const struct terminal *t, const struct buf *patch)
+{
+	struct buf safe = {0}, colored = {0};
+	bool is_in_hunk = false;
+	int rc;
+
+	put_safe_lines(&safe, patch);
+	buf_put_u8(&safe, 0);
+	for (char *rest = (char *)safe.data; rest != NULL && *rest != '\0';) {
+		const char *line = strsep(&rest, "\n");
+
+		terminal_put_raw(&colored, t, tone_of_patch_line(line, &is_in_hunk), line,
+		                 strlen(line));
+		buf_put_u8(&colored, '\n');
+	}
+	rc = ctl_print_lines(ctl, &colored, false);
+	buf_free(&colored);
+	buf_free(&safe);
+	return rc;
+}
+
+enum tone ctl_tone_of_verb(enum history_verb verb)
+{
+	if (verb == HISTORY_CREATED)
+		return TONE_GOOD;
+	return verb == HISTORY_REMOVED ? TONE_BAD : TONE_PLAIN;
 }
 
 int ctl_print_item(struct ctl *ctl, json_t *item, uint64_t number)

@@ -4,10 +4,14 @@
 
 #include "../../history/history.h"
 #include "../core/output.h"
+#include "../core/terminal.h"
 
 /* Write lines to standard output. With `escapes`, control characters except tabs become \xNN. Error:
  * -EPIPE, if the output has failed; main() reports why. */
 int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes);
+/* Like ctl_print_lines() with escapes, for the text of a struct history_patch. Colours it as git does. */
+int ctl_print_patch(struct ctl *ctl, const struct terminal *t, const struct buf *patch);
+enum tone ctl_tone_of_verb(enum history_verb verb);
 /* Write `item` as the element at index `number` of a JSON array, and free it. The first item also opens the array, and
  * the caller prints the closing bracket. Returns -EPIPE if the output has failed. */
 int ctl_print_item(struct ctl *ctl, json_t *item, uint64_t number);

@@ -4,12 +4,13 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../core/failed.h"
+#include "../core/layout.h"
 #include "../core/output.h"
 #include "monitor.h"
 
-static void print_status_text(const struct monitor *m)
+static void print_status_text(const struct monitor *m, const struct terminal *t)
 {
-	struct buf text = {0};
+	struct buf text = {0}, out = {0};
 	char p50[24], p99[24];
 
 	buf_printf(&text, "cluster %s: %zu of %zu nodes respond, ", m->cluster, m->up, m->n);
@@ -18,20 +19,25 @@ static void print_status_text(const struct monitor *m)
 		           m->term);
 	else
 		buf_printf(&text, "no leader\n");
-	monitor_put_table(m, &text);
+	layout_put_lines(&out, t, &text);
+	monitor_put_table(m, t, &out);
 	monitor_time(m->p50_us[0], p50, sizeof(p50));
 	monitor_time(m->p99_us[0], p99, sizeof(p99));
 	buf_printf(&text, "writes %.0f/s, reads %.0f/s, duration of changes: p50 %s, p99 %s\n",
 	           m->writes[0], m->reads[0], p50, p99);
 	monitor_put_verdict(m, &text);
-	ctl_print_buf(&text);
+	layout_put_lines(&out, t, &text);
+	ctl_print_buf(&out);
 }
 
 /* Print the state of the cluster once. Ask the nodes twice, to get the changes per second. */
 static int print_monitor_once(struct monitor *m)
 {
 	uint64_t give_up_ms = clock_mono_ms() + m->ctl->cluster->timeout_ms;
+	struct terminal t;
 
+	if (terminal_detect(m->ctl, &t) != CTL_DONE)
+		return CTL_USAGE;
 	do
 		(void)monitor_work(m);
 	while (m->before == NULL && cluster_await_event(m->ctl->cluster, 20, give_up_ms));
@@ -42,7 +48,7 @@ static int print_monitor_once(struct monitor *m)
 	if (m->ctl->args.json)
 		monitor_print_json(m);
 	else
-		print_status_text(m);
+		print_status_text(m, &t);
 	return CTL_DONE;
 }
 
@@ -75,7 +81,8 @@ static const char details[] =
         "  raftctl monitor --once\n"
         "\n"
         "Shows the state of each node, the rate and latency of changes and reads, and recent\n"
-        "events such as elections. The screen is updated twice a second.\n"
+        "events such as elections. The screen is updated twice a second. A narrow screen omits\n"
+        "the less important columns.\n"
         "\n"
         "  last, commit, applied   log indexes; lag: entries that are committed but not applied\n"
         "  disk                    size of log and state\n"

@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/time_zone.h"
 #include "../../metrics/histogram.h"
+#include "../core/layout.h"
 #include "../core/output.h"
 
 #define PERIOD_MS 500u  /* how often to ask all nodes for their status */
@@ -214,7 +215,35 @@ void monitor_time(double us, char *out, size_t size)
 		(void)snprintf(out, size, "%.1fs", us / 1000000);
 }
 
-void monitor_put_table(const struct monitor *m, struct buf *out)
+static void put_silence(const struct monitor *m, const struct survey_node *n, struct buf *cells)
+{
+	const bool is_down = view_health_of(m->now, n->at.id) == NODE_DOWN;
+
+	buf_printf(cells, "%s: ", node_health_name(is_down ? NODE_DOWN : NODE_UNREACHABLE));
+	text_put_printable(cells, n->err.msg, strlen(n->err.msg));
+	buf_printf(cells, "\n");
+}
+
+/* Append the cells from "role" to "conn". */
+static void put_progress(const struct monitor *m, const struct survey_node *n, struct buf *cells)
+{
+	const struct wire_status *st = &n->status;
+
+	ctl_put_node_cells(cells, n, "role\tterm\tlast\tcommit\tapplied\t");
+	buf_printf(cells, "%" PRIu64 "\t", growth(m->commit, st->applied));
+	put_bytes(cells, st->log_bytes + st->store_bytes);
+	buf_printf(cells, "\t%" PRIu64 "\t", st->clients);
+}
+
+/* Append the cells from "sessions" to "version". */
+static void put_details(const struct wire_status *st, struct buf *cells)
+{
+	buf_printf(cells, "%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "s\t", st->sessions, st->inodes,
+	           st->uptime_ms / 1000);
+	text_put_printable(cells, st->version, strlen(st->version));
+}
+
+static void put_table_for_script(const struct monitor *m, struct buf *out)
 {
 	struct buf cells = {0};
 
@@ -222,29 +251,66 @@ void monitor_put_table(const struct monitor *m, struct buf *out)
 	                   "sessions\tinodes\tuptime\tversion\thost\n");
 	for (size_t i = 0; i < m->n; i++) {
 		const struct survey_node *n = m->nodes[i];
-		const struct wire_status *st = &n->status;
 		const char *name = survey_name_of(m->now, n->at.id);
 
 		buf_printf(&cells, "%" PRIu64 "\t%s\t", n->at.id, survey_node_address(n));
 		if (!n->reachable) {
-			const bool is_down = view_health_of(m->now, n->at.id) == NODE_DOWN;
-
-			buf_printf(&cells, "%s: %s\n",
-			           node_health_name(is_down ? NODE_DOWN : NODE_UNREACHABLE),
-			           n->err.msg);
+			put_silence(m, n, &cells);
 			continue;
 		}
-		ctl_put_node_cells(&cells, n, "role\tterm\tlast\tcommit\tapplied\t");
-		buf_printf(&cells, "%" PRIu64 "\t", growth(m->commit, st->applied));
-		put_bytes(&cells, st->log_bytes + st->store_bytes);
-		buf_printf(&cells, "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "s\t%s\t",
-		           st->clients, st->sessions, st->inodes, st->uptime_ms / 1000,
-		           st->version);
+		put_progress(m, n, &cells);
+		put_details(&n->status, &cells);
+		buf_printf(&cells, "\t");
 		text_put_escaped(&cells, name, strlen(name));
 		buf_printf(&cells, "%s\n", name[0] == '\0' ? "-" : "");
 	}
 	ctl_put_table(out, (const char *)cells.data);
 	buf_free(&cells);
+}
+
+static void put_table_for_person(const struct monitor *m, const struct terminal *t, struct buf *out)
+{
+	static const struct column columns[] = {
+	        {"id", COLUMN_WORD, false},       {"host", COLUMN_NAME, false},
+	        {"role", COLUMN_WORD, false},     {"term", COLUMN_NUMBER, false},
+	        {"last", COLUMN_NUMBER, true},    {"commit", COLUMN_NUMBER, false},
+	        {"applied", COLUMN_NUMBER, true}, {"lag", COLUMN_NUMBER, false},
+	        {"disk", COLUMN_NUMBER, true},    {"conn", COLUMN_NUMBER, true},
+	        {"address", COLUMN_NAME, true},   {"sessions", COLUMN_NUMBER, true},
+	        {"inodes", COLUMN_NUMBER, true},  {"uptime", COLUMN_NUMBER, true},
+	        {"version", COLUMN_WORD, true},   {0}};
+	struct buf cells = {0};
+
+	for (size_t i = 0; i < m->n; i++) {
+		const struct survey_node *n = m->nodes[i];
+		const char *name = survey_name_of(m->now, n->at.id),
+		           *address = survey_node_address(n);
+
+		if (name[0] == '\0')
+			name = address;
+		buf_printf(&cells, "%" PRIu64 "\t", n->at.id);
+		text_put_escaped(&cells, name, strlen(name));
+		buf_printf(&cells, "\t");
+		if (!n->reachable) {
+			put_silence(m, n, &cells);
+			continue;
+		}
+		put_progress(m, n, &cells);
+		text_put_escaped(&cells, address, strlen(address));
+		buf_printf(&cells, "\t");
+		put_details(&n->status, &cells);
+		buf_printf(&cells, "\n");
+	}
+	layout_put_table(out, t, columns, cells.len > 0 ? (const char *)cells.data : "");
+	buf_free(&cells);
+}
+
+void monitor_put_table(const struct monitor *m, const struct terminal *t, struct buf *out)
+{
+	if (t->is_for_person)
+		put_table_for_person(m, t, out);
+	else
+		put_table_for_script(m, out);
 }
 
 void monitor_put_verdict(const struct monitor *m, struct buf *out)

@@ -6,6 +6,7 @@
 #include "../../status/verdict.h"
 #include "../core/ctl.h"
 #include "../core/survey.h"
+#include "../core/terminal.h"
 
 #define MONITOR_SAMPLES     512u
 #define MONITOR_EVENTS      200u
@@ -39,8 +40,9 @@ bool monitor_work(struct monitor *m);
 void monitor_add_event(struct monitor *m, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
 
-/* Append a table with a line for each node, after a line with the names of the columns. */
-void monitor_put_table(const struct monitor *m, struct buf *out);
+/* Append a table with a row for each node, after a line with the names of the columns. For a person, the table omits
+ * the columns that do not fit, and the row of a silent node may continue in lines that begin with a space. */
+void monitor_put_table(const struct monitor *m, const struct terminal *t, struct buf *out);
 /* Append the lines of verdict_put_text(), or nothing before the first answers. */
 void monitor_put_verdict(const struct monitor *m, struct buf *out);
 /* Format microseconds as "250us", "1.2ms" or "-". */

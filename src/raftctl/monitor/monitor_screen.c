@@ -1,16 +1,17 @@
 /* Draw the output of `raftctl monitor` on a terminal. Each change redraws everything. What does not
- * fit is cut at the right and at the bottom. */
-#include <curses.h>
+ * fit is cut at the bottom. */
 #include <inttypes.h>
 #include <langinfo.h>
-#include <locale.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../base/time_zone.h"
+#include "../core/full_screen.h"
+#include "../core/layout.h"
 #include "monitor.h"
 
 #define WAIT_MS             250
@@ -48,21 +49,63 @@ __attribute__((format(printf, 4, 5))) static void draw_line(int y, attr_t attrib
 	(void)mvchgat(y, 0, -1, attributes, colour, NULL);
 }
 
-static void draw_title(const struct screen *sc)
+/* Returns the width for text. The first column is a margin, and text in the last one would move the cursor on. */
+static size_t text_columns(void)
+{
+	return COLS > 2 ? (size_t)COLS - 2 : 1;
+}
+
+/* Draw `text`, wrapped, but not into the last line. Returns the next free line. */
+static int draw_wrapped(int y, short colour, const char *text)
+{
+	struct buf lines = {0};
+
+	layout_put_wrapped(&lines, "", "  ", text, text_columns());
+	for (char *rest = (char *)lines.data; rest != NULL && *rest != '\0' && y < LINES - 1;)
+		draw_line(y++, A_NORMAL, colour, " %s", strsep(&rest, "\n"));
+	buf_free(&lines);
+	return y;
+}
+
+/* Append the part of the title that follows the cluster's name. */
+static void put_title_facts(struct buf *out, const struct screen *sc, bool has_commit)
 {
 	const struct monitor *m = sc->m;
-	char leader[64] = "NO LEADER", when[16];
-	time_t now = time(NULL);
+	const time_t now = time(NULL);
+	char when[16];
 	struct tm tm;
 
+	buf_printf(out, "   %zu of %zu nodes up   ", m->up, m->n);
 	if (m->leader != 0)
-		(void)snprintf(leader, sizeof(leader), "leader %" PRIu64 ", term %" PRIu64,
-		               m->leader, m->term);
+		buf_printf(out, "leader %" PRIu64 ", term %" PRIu64, m->leader, m->term);
+	else
+		buf_printf(out, "NO LEADER");
+	if (has_commit)
+		buf_printf(out, "   commit %" PRIu64, m->commit);
 	(void)strftime(when, sizeof(when), "%H:%M:%S", localtime_r(&now, &tm));
-	draw_line(0, A_REVERSE, COLOUR_NONE,
-	          " cluster %s   %zu of %zu nodes up   %s   commit %" PRIu64 "   %s%s", m->cluster,
-	          m->up, m->n, leader, m->commit, sc->paused ? "PAUSED" : when,
-	          sc->paused ? "" : time_zone_suffix());
+	if (sc->paused)
+		buf_printf(out, "   PAUSED");
+	else
+		buf_printf(out, "   %s%s", when, time_zone_suffix());
+}
+
+/* A narrow screen omits the commit index, which the table has too, and then shortens the name. */
+static void draw_title(const struct screen *sc)
+{
+	const size_t room = text_columns() - MIN(text_columns(), strlen("cluster "));
+	struct buf name = {0}, facts = {0};
+
+	put_title_facts(&facts, sc, true);
+	if (layout_width(sc->m->cluster) + facts.len > room) {
+		buf_clear(&facts);
+		put_title_facts(&facts, sc, false);
+	}
+	layout_put_clipped(&name, sc->m->cluster,
+	                   MAX(room - MIN(room, facts.len), LAYOUT_ROOM_MIN));
+	draw_line(0, A_REVERSE, COLOUR_NONE, " cluster %s%s", (const char *)name.data,
+	          (const char *)facts.data);
+	buf_free(&name);
+	buf_free(&facts);
 }
 
 static short colour_of(const struct survey_node *n)
@@ -79,17 +122,20 @@ static short colour_of(const struct survey_node *n)
 /* Draw the table of nodes. Returns the next free line. */
 static int draw_nodes(const struct screen *sc, int y)
 {
+	const struct terminal t = {.is_for_person = true, .columns = text_columns()};
 	struct buf table = {0};
-	char *rest, *line;
+	char *rest;
 
-	monitor_put_table(sc->m, &table);
+	monitor_put_table(sc->m, &t, &table);
 	rest = (char *)table.data;
 	draw_line(y++, A_BOLD, COLOUR_NONE, " %s", strsep(&rest, "\n"));
-	for (size_t i = 0; i < sc->m->n && (line = strsep(&rest, "\n")) != NULL; i++) {
+	for (size_t i = 0; i < sc->m->n; i++) {
 		const struct survey_node *n = sc->m->nodes[i];
 
-		draw_line(y++, n->at.id == sc->chosen ? A_REVERSE : A_NORMAL, colour_of(n), " %s",
-		          line);
+		do
+			draw_line(y++, n->at.id == sc->chosen ? A_REVERSE : A_NORMAL, colour_of(n),
+			          " %s", strsep(&rest, "\n"));
+		while (rest[0] == ' ');
 	}
 	buf_free(&table);
 	return y;
@@ -104,7 +150,7 @@ static int draw_verdict(const struct screen *sc, int y)
 	monitor_put_verdict(sc->m, &text);
 	rest = (char *)text.data;
 	while ((line = strsep(&rest, "\n")) != NULL && line[0] != '\0')
-		draw_line(y++, A_NORMAL, rest[0] != '\0' ? COLOUR_WARN : COLOUR_NONE, " %s", line);
+		y = draw_wrapped(y, rest[0] != '\0' ? COLOUR_WARN : COLOUR_NONE, line);
 	buf_free(&text);
 	return y;
 }
@@ -172,9 +218,9 @@ static void draw_screen(const struct screen *sc)
 	(void)snprintf(text, sizeof(text), "%s/%s", p50, p99);
 	draw_chart(sc, y++, "p50/p99", text, m->p99_us);
 	draw_line(y++, A_NORMAL, COLOUR_NONE, " ");
-	for (size_t i = 0; y < LINES - 1; i++, y++)
-		draw_line(y, A_NORMAL, i == 0 ? COLOUR_NONE : COLOUR_DIM, " %s",
-		          i < MONITOR_EVENTS ? m->events[i] : "");
+	for (size_t i = 0; y < LINES - 1; i++)
+		y = draw_wrapped(y, i == 0 ? COLOUR_NONE : COLOUR_DIM,
+		                 i < MONITOR_EVENTS ? m->events[i] : "");
 	draw_foot(sc);
 	(void)refresh();
 }
@@ -290,39 +336,18 @@ static void update_until_quit(struct screen *sc)
 	}
 }
 
-/* Prepare the terminal for drawing. Returns NULL if it cannot move the cursor. */
-static SCREEN *open_terminal(void)
-{
-	SCREEN *terminal = newterm(NULL, stdout, stdin);
-
-	if (terminal == NULL || tigetstr("cup") != NULL)
-		return terminal;
-	(void)endwin();
-	delscreen(terminal);
-	return NULL;
-}
-
 int monitor_screen(struct monitor *m)
 {
 	struct screen sc = {.m = m};
-	SCREEN *terminal;
+	SCREEN *terminal = full_screen_open();
 
-	(void)setlocale(LC_CTYPE, "");
-	sc.utf8 = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
-	terminal = open_terminal();
 	if (terminal == NULL)
 		return ctl_error(m->ctl, CTL_USAGE,
 		                 "monitor: cannot draw on a terminal of type '%s' ($TERM). To "
 		                 "print text: raftctl monitor --once",
 		                 getenv("TERM") != NULL ? getenv("TERM") : "");
-	(void)interrupts_catch();
-	(void)cbreak();
-	(void)noecho();
-	(void)keypad(stdscr, TRUE);
-	(void)nodelay(stdscr, TRUE);
-	(void)curs_set(0);
-	set_escdelay(50);
-	if (has_colors() && getenv("NO_COLOR") == NULL) {
+	sc.utf8 = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
+	if (has_colors() && terminal_allows_color()) {
 		(void)start_color();
 		(void)use_default_colors();
 		(void)init_pair(COLOUR_GOOD, COLOR_GREEN, -1);
@@ -331,7 +356,6 @@ int monitor_screen(struct monitor *m)
 		(void)init_pair(COLOUR_DIM, COLOR_CYAN, -1);
 	}
 	update_until_quit(&sc);
-	(void)endwin();
-	delscreen(terminal);
+	full_screen_close(terminal);
 	return CTL_DONE;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../base/text.h"
 #include "../core/json_text.h"
+#include "../core/layout.h"
 #include "../core/offer.h"
 
 int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_summaries *all)
@@ -25,36 +26,82 @@ int rollout_fail_without_hosts(const struct ctl *ctl, const char *key)
 
 /* ---- the rollout status as text ---- */
 
-void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE *to)
+void rollout_print_line(FILE *to, const struct terminal *t, enum tone tone, struct buf *text)
+{
+	struct buf line = {0}, out = {0};
+
+	terminal_put_raw(&line, t, tone, text->data, text->len);
+	layout_put_lines(&out, t, &line);
+	if (out.len > 0)
+		(void)fwrite(out.data, 1, out.len, to);
+	buf_free(&out);
+	buf_free(text);
+}
+
+enum tone rollout_tone_of(enum sync_result result)
+{
+	switch (result) {
+	case SYNC_HOST_OK: return TONE_GOOD;
+	case SYNC_HOST_TESTING:
+	case SYNC_HOST_WAITING:
+	case SYNC_HOST_NOT_LOADED: return TONE_PLAIN;
+	case SYNC_HOST_GOING_BACK:
+	case SYNC_HOST_DOWN:
+	case SYNC_HOST_STOPPED: return TONE_WARNING;
+	case SYNC_HOST_FAILED:
+	case SYNC_HOST_PROBLEM:
+	case SYNC_HOST_FORGED:
+	case SYNC_HOST_SICK:
+	case SYNC_HOST_BROKEN: break;
+	}
+	return TONE_BAD;
+}
+
+static enum tone tone_of_state(enum sync_state state)
+{
+	switch (state) {
+	case SYNC_STATE_DONE:
+	case SYNC_STATE_RUNNING: return TONE_STRONG;
+	case SYNC_STATE_NO_HOSTS:
+	case SYNC_STATE_INCOMPLETE: return TONE_WARNING;
+	case SYNC_STATE_MISSING:
+	case SYNC_STATE_REJECTED: break;
+	}
+	return TONE_BAD;
+}
+
+void rollout_print_obstacle(struct ctl *ctl, const struct terminal *t, const struct sync_summary *s,
+                            FILE *to)
 {
 	const struct sync_host *h = s->obstacle.host;
 	struct buf text = {0};
 
 	if (h == NULL)
 		return;
+	text_put_printable(&text, s->key, strlen(s->key));
+	buf_printf(&text, ": ");
 	rollout_put_obstacle(&text, s);
-	text_print(to, "%s: %s\n", s->key, (const char *)text.data);
-	buf_free(&text);
+	rollout_print_line(to, t, TONE_PLAIN, &text);
 	if (!s->is_blocked)
-		offer_print(to, ctl_on_same_cluster(ctl, rollout_command("urgent", s->key)).text,
-		            "The rollout will continue automatically. In an emergency, to load the "
-		            "version on all hosts at once");
+		offer_show(to, t, ctl_on_same_cluster(ctl, rollout_command("urgent", s->key)).text,
+		           "The rollout will continue automatically. In an emergency, to load the "
+		           "version on all hosts at once");
 	else if (h->name[0] != '-')
-		offer_print(to,
-		            ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "rollout", "forget",
-		                                                shell_key(s->key).text, h->name))
-		                    .text,
-		            "%s",
-		            sync_host_is_up(h)
-		                    ? "Repair the service on that host and run 'raftctl rollout "
-		                      "retry'. Or deploy corrected files, which that host will "
-		                      "test first. To remove the host from the rollout instead, "
-		                      "stop sync on it and run"
-		                    : "Bring that host back up and start sync on it. Or, to remove "
-		                      "the host from the rollout");
+		offer_show(to, t,
+		           ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "rollout", "forget",
+		                                               shell_key(s->key).text, h->name))
+		                   .text,
+		           "%s",
+		           sync_host_is_up(h)
+		                   ? "Repair the service on that host and run 'raftctl rollout "
+		                     "retry'. Or deploy corrected files, which that host will "
+		                     "test first. To remove the host from the rollout instead, "
+		                     "stop sync on it and run"
+		                   : "Bring that host back up and start sync on it. Or, to remove "
+		                     "the host from the rollout");
 }
 
-void rollout_print_state(struct ctl *ctl, const struct sync_summary *s)
+void rollout_print_state(struct ctl *ctl, const struct terminal *t, const struct sync_summary *s)
 {
 	struct buf line = {0};
 
@@ -65,8 +112,7 @@ void rollout_print_state(struct ctl *ctl, const struct sync_summary *s)
 	} else {
 		rollout_put_state(&line, s);
 	}
-	buf_printf(&line, "\n");
-	ctl_print_buf(&line);
+	rollout_print_line(stdout, t, tone_of_state(s->state), &line);
 }
 
 /* ---- as JSON ---- */

@@ -4,6 +4,7 @@
 
 #include "../../sync/rollouts.h"
 #include "../core/output.h"
+#include "../core/terminal.h"
 
 /* The exit code if a new version is stored in the cluster, but raftctl cannot confirm that all running hosts have
  * it. */
@@ -20,9 +21,13 @@ int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_s
 /* Print the error that no running host syncs `key`. Returns the exit code CTL_NO. */
 int rollout_fail_without_hosts(const struct ctl *ctl, const char *key);
 /* If the rollout is waiting for a host, print which host, and what the administrator can do about it. */
-void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE *to);
+void rollout_print_obstacle(struct ctl *ctl, const struct terminal *t, const struct sync_summary *s,
+                            FILE *to);
 /* Print the rollout's state as one line. Unlike rollout_put_state(), this also handles SYNC_STATE_MISSING. */
-void rollout_print_state(struct ctl *ctl, const struct sync_summary *s);
+void rollout_print_state(struct ctl *ctl, const struct terminal *t, const struct sync_summary *s);
+/* Print `text`, which must be escaped, as a line in the colour of `tone`, and free it. */
+void rollout_print_line(FILE *to, const struct terminal *t, enum tone tone, struct buf *text);
+enum tone rollout_tone_of(enum sync_result result);
 /* Returns a JSON array with the rollout status of each synced directory in `all`. */
 json_t *rollout_json(const struct sync_summaries *all);
 
@@ -30,6 +35,7 @@ json_t *rollout_json(const struct sync_summaries *all);
 
 struct rollout_wait {
 	struct ctl *ctl;
+	struct terminal terminal;
 	struct sync_summaries all;
 	uint64_t limit_ms; /* the value of --wait-timeout, or 0 */
 	/* Set after a deployment was undone, while raftctl waits for the hosts to load the restored files. During that
@@ -42,7 +48,7 @@ struct rollout_wait {
 	char failed[SYNC_NAME_BYTES]; /* the name of the first host that failed, or "" */
 };
 
-/* Initialize `w`, and read --wait-timeout. Returns an exit code. */
+/* Initialize `w`, and read --wait-timeout. The output is that for a script. Returns an exit code. */
 int rollout_wait_begin(struct rollout_wait *w, struct ctl *ctl);
 /* Make SIGTERM and SIGHUP interrupt rollout_wait(), as Ctrl-C does. In `raftctl shell` this function does nothing, so
  * that these signals still terminate the shell. */

@@ -5,38 +5,74 @@
 #include "../../base/text.h"
 #include "../../model/shown.h"
 #include "../../sync/forget.h"
+#include "../core/layout.h"
 #include "../core/offer.h"
 #include "../keys/calls/take_key.h"
 #include "rollout.h"
 
 enum verb { STATUS, WAIT, RETRY, URGENT, FORGET };
 
-static void print_hosts(struct ctl *ctl, const struct sync_summary *s)
+__attribute__((format(printf, 2, 3))) static void print_text(const struct terminal *t,
+                                                             const char *fmt, ...)
 {
-	struct buf cells = {0}, warning = {0};
+	struct buf text = {0};
+	va_list ap;
 
-	rollout_print_state(ctl, s);
-	buf_printf(&cells, "host\tversion\tresult\tmessage\n");
-	for (size_t i = 0; i < s->board.n; i++) {
-		const struct sync_host *h = s->board.hosts[i];
-		const struct sync_reason reason = sync_host_reason(s, h);
-		const uint64_t number = sync_host_number(s, h);
+	va_start(ap, fmt);
+	text_put_vformat(&text, fmt, ap);
+	va_end(ap);
+	rollout_print_line(stdout, t, TONE_PLAIN, &text);
+}
 
-		text_put_escaped(&cells, h->name, strlen(h->name));
-		buf_printf(&cells, "\t%s\t%s\t%s", number != 0 ? shell_number(number).text : "-",
-		           sync_result_name(sync_host_result(s, h)),
-		           reason.text[0] != '\0' ? "" : "-");
-		text_put_printable(&cells, reason.text, strlen(reason.text));
-		buf_printf(&cells, "\n");
-	}
-	ctl_print_table(ctl, NULL, &cells);
+static void put_host_row(struct buf *cells, const struct terminal *t, const struct sync_summary *s,
+                         const struct sync_host *h)
+{
+	const struct sync_reason reason = sync_host_reason(s, h);
+	const enum sync_result result = sync_host_result(s, h);
+	const uint64_t number = sync_host_number(s, h);
+
+	text_put_escaped(cells, h->name, strlen(h->name));
+	buf_printf(cells, "\t%s\t", number != 0 ? shell_number(number).text : "-");
+	terminal_put(cells, t, rollout_tone_of(result), "%s", sync_result_name(result));
+	buf_printf(cells, "\t%s", reason.text[0] != '\0' ? "" : "-");
+	text_put_printable(cells, reason.text, strlen(reason.text));
+	buf_printf(cells, "\n");
+}
+
+static void print_table(const struct terminal *t, const struct sync_summary *s)
+{
+	static const struct column columns[] = {{"HOST", COLUMN_NAME, false},
+	                                        {"VERSION", COLUMN_NUMBER, false},
+	                                        {"RESULT", COLUMN_WORD, false},
+	                                        {"MESSAGE", COLUMN_TEXT, false},
+	                                        {0}};
+	struct buf cells = {0}, table = {0};
+
+	buf_printf(&cells, "%s", t->is_for_person ? "" : "host\tversion\tresult\tmessage\n");
+	for (size_t i = 0; i < s->board.n; i++)
+		put_host_row(&cells, t, s, s->board.hosts[i]);
+	if (t->is_for_person)
+		layout_put_table(&table, t, columns, (const char *)cells.data);
+	else
+		ctl_put_table(&table, (const char *)cells.data);
+	ctl_print_buf(&table);
+	buf_free(&cells);
+}
+
+static void print_hosts(struct ctl *ctl, const struct terminal *t, const struct sync_summary *s)
+{
+	struct buf warning = {0};
+
+	rollout_print_state(ctl, t, s);
+	print_table(t, s);
 	if (rollout_put_mixed_turns(&warning, s))
-		(void)printf("warning: %s\n", (const char *)warning.data);
+		print_text(t, "warning: %s", (const char *)warning.data);
 	buf_free(&warning);
 	if (s->state == SYNC_STATE_REJECTED)
-		offer_print(stdout, ctl_on_same_cluster(ctl, rollout_command("retry", s->key)).text,
-		            "Fix the files to start a new rollout. Or, to test this version again");
-	rollout_print_obstacle(ctl, s, stdout);
+		offer_show(stdout, t,
+		           ctl_on_same_cluster(ctl, rollout_command("retry", s->key)).text,
+		           "Fix the files to start a new rollout. Or, to test this version again");
+	rollout_print_obstacle(ctl, t, s, stdout);
 }
 
 static int wait_for_rollouts(struct rollout_wait *w)
@@ -62,12 +98,13 @@ static int show_rollouts(struct rollout_wait *w)
 		(void)puts("no host reports that it syncs a directory");
 	for (size_t i = 0; i < w->all.n; i++) {
 		(void)fputs(i > 0 ? "\n" : "", stdout);
-		print_hosts(w->ctl, &w->all.at[i]);
+		print_hosts(w->ctl, &w->terminal, &w->all.at[i]);
 	}
 	return CTL_DONE;
 }
 
-static int give_order(struct ctl *ctl, const struct sync_summary *s, enum sync_order_kind kind)
+static int give_order(struct ctl *ctl, const struct terminal *t, const struct sync_summary *s,
+                      enum sync_order_kind kind)
 {
 	struct failure f = {0};
 
@@ -76,25 +113,27 @@ static int give_order(struct ctl *ctl, const struct sync_summary *s, enum sync_o
 	if (ctl->args.json)
 		ctl_json_print(ctl_json_with_path("key", s->key, json_pack("{s:b}", "done", true)));
 	else if (s->n_up == 0)
-		text_print(stdout,
+		print_text(t,
 		           "The request was recorded. It takes effect when a host starts to sync "
-		           "%s.\n",
+		           "%s.",
 		           shown_key(s->key));
 	else if (s->state == SYNC_STATE_DONE && sync_count_hosts(s, SYNC_HOST_FAILED) == 0)
-		(void)puts("All running hosts already have the newest version, so they will only "
+		print_text(t,
+		           "All running hosts already have the newest version, so they will only "
 		           "verify their files.\n"
 		           "To repeat a deployment that was undone, deploy it again.");
 	else
-		offer_print(stdout, ctl_on_same_cluster(ctl, rollout_command("wait", s->key)).text,
-		            "The hosts that do not have the newest version will now test it%s. To "
-		            "see the results",
-		            kind == SYNC_URGENT ? " all at once" : "");
+		offer_show(stdout, t,
+		           ctl_on_same_cluster(ctl, rollout_command("wait", s->key)).text,
+		           "The hosts that do not have the newest version will now test it%s. To "
+		           "see the results",
+		           kind == SYNC_URGENT ? " all at once" : "");
 	if (s->n_up == 0)
 		(void)rollout_fail_without_hosts(ctl, s->key);
 	return CTL_DONE;
 }
 
-static int forget_hosts(struct ctl *ctl, struct sync_summary *s)
+static int forget_hosts(struct ctl *ctl, const struct terminal *t, struct sync_summary *s)
 {
 	const bool was_rejected = s->state == SYNC_STATE_REJECTED;
 	struct failure f = {0};
@@ -110,9 +149,9 @@ static int forget_hosts(struct ctl *ctl, struct sync_summary *s)
 		ctl_json_print(ctl_json_with_path("key", s->key,
 		                                  json_pack("{s:b}", "lifts_rejection", lifts)));
 	else if (lifts)
-		text_print(stdout,
+		print_text(t,
 		           "%s: version %" PRIu64
-		           " is no longer rejected, so the other hosts will test it\n",
+		           " is no longer rejected, so the other hosts will test it",
 		           s->key, s->head.version.number);
 	return CTL_DONE;
 }
@@ -126,9 +165,10 @@ static int steer_rollout(struct rollout_wait *w, enum verb verb, char *key)
 	if (rollout_read_exactly(w->ctl->cluster, &w->all, &s, &f) != 0)
 		status = ctl_report(w->ctl, &f);
 	else if (verb == FORGET)
-		status = forget_hosts(w->ctl, &s);
+		status = forget_hosts(w->ctl, &w->terminal, &s);
 	else
-		status = give_order(w->ctl, &s, verb == RETRY ? SYNC_RETRY : SYNC_URGENT);
+		status = give_order(w->ctl, &w->terminal, &s,
+		                    verb == RETRY ? SYNC_RETRY : SYNC_URGENT);
 	sync_summary_clear(&s);
 	return status;
 }
@@ -145,6 +185,8 @@ static int rollout_run(struct ctl *ctl)
 		return ctl_usage_error(ctl, "KEY must be a synced directory", NULL);
 	if (status != CTL_DONE || (status = rollout_wait_begin(&w, ctl)) != CTL_DONE)
 		return status;
+	if (terminal_detect(ctl, &w.terminal) != CTL_DONE)
+		return CTL_USAGE;
 	status = rollout_find(ctl, key, verb == WAIT, &w.all);
 	if (status == CTL_DONE && verb > WAIT)
 		status = steer_rollout(&w, verb, key);
@@ -177,6 +219,7 @@ static const struct ctl_subcommands subcommands = {
 static const struct ctl_option options[] = {
         ROLLOUT_OPTION_TIMEOUT,
         CTL_OPTION_YES,
+        TERMINAL_OPTIONS,
         {0},
 };
 

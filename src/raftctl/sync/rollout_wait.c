@@ -21,9 +21,10 @@ void rollout_catch_signals(struct ctl *ctl)
 /* ---- while waiting ---- */
 
 /* Print `text` as a line, unless the same line was already printed. Frees `text`. */
-static void print_once(struct rollout_wait *w, const struct sync_summary *s, struct buf *text)
+static void print_once(struct rollout_wait *w, const struct sync_summary *s, enum tone tone,
+                       struct buf *text)
 {
-	struct buf line = {0};
+	struct buf line = {0}, shown = {0};
 
 	if (w->is_after_undo)
 		buf_printf(&line, "after the undo, with the restored files: ");
@@ -31,7 +32,8 @@ static void print_once(struct rollout_wait *w, const struct sync_summary *s, str
 	           (const char *)text->data);
 	if (!w->ctl->args.json && json_object_get(w->printed, (const char *)line.data) == NULL) {
 		(void)json_object_set_new_nocheck(w->printed, (const char *)line.data, json_true());
-		text_print(stdout, "%s\n", (const char *)line.data);
+		text_put_printable(&shown, line.data, line.len);
+		rollout_print_line(stdout, &w->terminal, tone, &shown);
 		if (fflush(stdout) != 0)
 			ctl_note_stdout_error(w->ctl);
 	}
@@ -50,7 +52,7 @@ static void print_each(struct rollout_wait *w, const struct sync_summary *s,
 		if (result == SYNC_HOST_FAILED && w->failed[0] == '\0')
 			memcpy(w->failed, s->board.hosts[i]->name, sizeof(w->failed));
 		rollout_put_host(&text, s, s->board.hosts[i]);
-		print_once(w, s, &text);
+		print_once(w, s, rollout_tone_of(result), &text);
 	}
 }
 
@@ -66,7 +68,7 @@ static void print_together(struct rollout_wait *w, const struct sync_summary *s,
 	if (n == 0)
 		return;
 	buf_printf(&text, ": %s", n == 1 ? singular : plural);
-	print_once(w, s, &text);
+	print_once(w, s, rollout_tone_of(result), &text);
 }
 
 static void print_results(void *wait, const struct sync_summary *s, bool is_last)
@@ -102,7 +104,10 @@ static void name_awaited(void *wait, const struct sync_summary *s,
 	struct buf names = {0};
 
 	if (s->obstacle.host != NULL && s->obstacle.kind != SYNC_WAITS_FOR_TEST) {
-		rollout_print_obstacle(w->ctl, s, stderr);
+		struct terminal plain = w->terminal; /* standard error may go to a file */
+
+		plain.has_color = false;
+		rollout_print_obstacle(w->ctl, &plain, s, stderr);
 		return;
 	}
 	for (size_t i = 0; i < n && i < NAMED_MAX; i++)
@@ -161,8 +166,8 @@ int rollout_print_end(const struct rollout_wait *w, int rc)
 	if (rc != 0)
 		return ctl_failed(w->ctl, SYNC_BOARDS, rc, false);
 	for (size_t i = 0; !w->ctl->args.json && i < w->all.n; i++) {
-		rollout_print_state(w->ctl, &w->all.at[i]);
-		rollout_print_obstacle(w->ctl, &w->all.at[i], stdout);
+		rollout_print_state(w->ctl, &w->terminal, &w->all.at[i]);
+		rollout_print_obstacle(w->ctl, &w->terminal, &w->all.at[i], stdout);
 	}
 	if (w->state == SYNC_STATE_REJECTED)
 		return CTL_NO;

@@ -92,6 +92,7 @@ COMMANDS = """
       member promote 8
     = member list
     = status
+      status --raft
       monitor --once
       top --once
       transfer 1

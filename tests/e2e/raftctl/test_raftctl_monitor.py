@@ -2,57 +2,13 @@
 
 import json
 import re
-import shutil
-import subprocess
-import tempfile
+import socket
 import threading
 import time
 
 from clusters import ALLOW
-from harness import Failure, check, equal, limit, program, run, sanitizer_env, slow, text_of, wait_for
-
-
-class Tmux:
-    """A terminal of a given size that runs one program. Each has its own tmux server."""
-
-    def __init__(self, directory, columns, lines, argv, locale="C.UTF-8", term=""):
-        self.place = tempfile.mkdtemp(prefix="tmux-") # the path of a socket must be short
-        self.socket = self.place + "/s"
-        self.env = sanitizer_env(directory, {"LC_ALL": locale, "TERM": "screen-256color"})
-        self.env.pop("TMUX", None)
-        # When the program has ended, the shell prints its exit code and stays.
-        self.run("-f", "/dev/null", "new-session", "-d", "-x", str(columns), "-y", str(lines), "--", "sh", "-c",
-                 'trap : INT; TERM=${1:-$TERM}; shift; "$@"; echo "ended with $?"; exec sleep 60', "sh", term, *map(str, argv))
-
-    def run(self, *args):
-        done = subprocess.run(["tmux", "-u", "-S", self.socket, *args], env=self.env, capture_output=True, timeout=20)
-        if done.returncode != 0:
-            raise Failure(f"tmux {args[0]}: {text_of(done)}")
-        return done.stdout.decode(errors="replace")
-
-    def screen(self):
-        return self.run("capture-pane", "-p").rstrip("\n").split("\n")
-
-    def expect(self, pattern, seconds=10):
-        """Wait until a line of the screen matches; return all lines."""
-        last = []
-        def seen():
-            last[:] = self.screen()
-            return any(re.search(pattern, line) for line in last) and list(last)
-        try:
-            return wait_for(seen, seconds, f"a line with {pattern!r}", every=0.05)
-        except Failure as e:
-            raise Failure("\n".join([str(e), *last]))
-
-    def keys(self, *keys):
-        self.run("send-keys", *keys)
-
-    def ended(self, code):
-        self.expect(f"ended with {code}$")
-
-    def close(self):
-        subprocess.run(["tmux", "-S", self.socket, "kill-server"], env=self.env, capture_output=True)
-        shutil.rmtree(self.place, ignore_errors=True)
+from harness import check, equal, limit, program, run, slow, text_of, wait_for
+from tmux import Tmux
 
 
 @limit(90)
@@ -87,20 +43,20 @@ def monitor(cluster, columns, lines, **more):
 def whole_picture(t):
     """The screen with all nodes. The monitor draws from the top, so the title can be there before the line of the last node."""
     t.expect("3 of 3 nodes up")
-    return t.expect(r"^ +3 +127\.0\..* (leader|follower) .*\d[BKM] +\d+")
+    return t.expect(r"^ +3 +\S+ +(leader|follower) .*\d[BKM] +\d+")
 
 
 def check_picture(cluster, screen, columns, lines):
     leader = cluster.wait_leader()
-    text = "\n".join(screen)
+    text, host = "\n".join(screen), re.escape(socket.gethostname()[:4])
     check(all(len(line) <= columns for line in screen) and len(screen) <= lines, f"larger than {columns}x{lines}: {text}")
     check(re.search(rf"cluster e2e +3 of 3 nodes up +leader {leader}, term \d+", screen[0]), f"title: {screen[0]}")
-    for word in ("id", "address", "role", "term", "last", "commit", "applied", "lag", "disk", "conn"):
+    for word in ("id", "host", "role", "term", "last", "commit", "applied", "lag", "disk", "conn"):
         check(word in screen[1].split(), f"no column {word}: {screen[1]}")
     for id in cluster.ids:
         role = "leader" if id == leader else "follower"
-        port = cluster.ports[id]
-        check(re.search(rf"^ +{id} +127\.0\.[\d.]*:?{port if columns > 90 else ''}\d* +{role} +\d+ +\d+ +\d+ +\d+ +\d+ +[\d.]+[BKM] +\d+", screen[1 + id]),
+        address = f" +{re.escape(cluster.address(id))} " if columns > 90 else ""
+        check(re.search(rf"^ +{id} +{host}\S* +{role} +\d+ +\d+ +\d+ +\d+ +\d+ +[\d.]+[BKM] +\d+{address}", screen[1 + id]),
               f"line of node {id}: {screen[1 + id]}")
     for name in ("writes/s", "reads/s", "p50/p99"):
         check(any(line.startswith(f" {name}") for line in screen), f"no {name}: {text}")
@@ -135,7 +91,7 @@ def test_the_monitor_at_80x24_and_200x50_and_in_between(env):
 
             c.kill(leader) # an election as it happens
             t.expect(rf"node {leader} at .* does not answer")
-            t.expect(rf"^ +{leader} +127.0.*down")
+            t.expect(rf"^ +{leader} +\S+ +down: ")
             new = c.wait_leader([id for id in c.ids if id != leader])
             t.expect(rf"node {new} leads in term")
             c.start(leader)
