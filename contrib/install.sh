@@ -15,6 +15,9 @@ list_files() { find bin share lib/systemd -type f; }
 
 target_of() { # FILE
 	case $prefix:$1 in
+	/usr/local:share/fish/*) # Debian's fish does not search /usr/local
+		if [ -d /etc/fish/completions ]; then echo "/etc/fish/completions/${1##*/}"; else echo "$prefix/$1"; fi
+		;;
 	/usr:* | /usr/local:*) echo "$prefix/$1" ;;
 	*:lib/systemd/*) echo "/etc/${1#lib/}" ;; # systemd searches no other prefix
 	*) echo "$prefix/$1" ;;

@@ -26,7 +26,7 @@ BUILD="build-essential libuv1-dev libfuse3-dev fuse3
 	librocksdb-dev libisal-dev libxxhash-dev libtomlplusplus-dev uthash-dev libjansson-dev
 	libedit-dev libncurses-dev libmicrohttpd-dev libnghttp2-dev libarchive-dev libzstd-dev libssl-dev"
 TEST="acl age ccache check mold python3 sqlite3 strace rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
-	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml zsh
+	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml zsh fish
 	postgresql redis-server rsyslog"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils stress-ng vim"
 WEB="chromium"

@@ -10,6 +10,10 @@ DOCDIR    ?= $(PREFIX)/share/doc/raftfs
 SHAREDIR  ?= $(PREFIX)/share/raftfs
 RULESDIR  ?= $(PREFIX)/share/raftfs/prometheus
 COMPDIR   ?= $(PREFIX)/share/bash-completion/completions
+ZSHDIR    ?= $(PREFIX)/share/zsh/site-functions
+# Debian's fish does not search /usr/local, unless $XDG_DATA_DIRS names it.
+FISH_ETC  := $(and $(if $(DESTDIR),,yes),$(filter /usr/local,$(PREFIX)),$(shell [ -w /etc/fish/completions ] && echo /etc/fish/completions))
+FISHDIR   ?= $(or $(FISH_ETC),$(PREFIX)/share/fish/vendor_completions.d)
 # Where mount(8), systemd and its friends look, whatever the prefix is.
 HELPERDIR ?= /usr/sbin
 UNITDIR   ?= /usr/lib/systemd/system
@@ -17,7 +21,7 @@ USERSDIR  ?= /usr/lib/sysusers.d
 TMPDIR_D  ?= /usr/lib/tmpfiles.d
 INSTALL_DATA := install -m 0644
 
-OWN_DIRS    := BINDIR MANDIR DOCDIR SHAREDIR RULESDIR COMPDIR
+OWN_DIRS    := BINDIR MANDIR DOCDIR SHAREDIR RULESDIR COMPDIR ZSHDIR FISHDIR
 SYSTEM_DIRS := HELPERDIR UNITDIR USERSDIR TMPDIR_D
 DOC_TOPICS  := start use operate reference internals
 UNITS       := raftd@.service raftfs@.service raftfs-sync@.service raftfs-sync-prepare@.service raftfs-backup.service raftfs-backup.timer
@@ -54,7 +58,9 @@ install-files:
 	$(INSTALL_DATA) docs/man/*.1 '$(DESTDIR)$(MANDIR)/man1/'
 	$(INSTALL_DATA) docs/man/*.5 '$(DESTDIR)$(MANDIR)/man5/'
 	$(INSTALL_DATA) docs/man/*.8 '$(DESTDIR)$(MANDIR)/man8/'
-	for p in raftd raftfs raftctl; do $(INSTALL_DATA) contrib/completion/raftfs.bash "$(DESTDIR)$(COMPDIR)/$$p" || exit 1; done
+	for p in raftd raftfs raftctl; do $(INSTALL_DATA) contrib/completion/raftfs.bash "$(DESTDIR)$(COMPDIR)/$$p" && \
+		$(INSTALL_DATA) contrib/completion/raftfs.zsh "$(DESTDIR)$(ZSHDIR)/_$$p" && \
+		$(INSTALL_DATA) contrib/completion/raftfs.fish "$(DESTDIR)$(FISHDIR)/$$p.fish" || exit 1; done
 	$(call unless_left_out,UNITDIR,for u in $(UNITS); do unit='$(DESTDIR)$(UNITDIR)'/$$u; \
 		rm -f "$$unit" && sed 's|@bindir@|$(BINDIR)|' contrib/systemd/$$u >"$$unit" && chmod 0644 "$$unit" || exit 1; done)
 	$(call unless_left_out,USERSDIR,$(INSTALL_DATA) contrib/systemd/raftfs.sysusers '$(DESTDIR)$(USERSDIR)/raftfs.conf')

@@ -30,7 +30,8 @@ touch share/raftfs/obsolete
 rm share/raftfs/obsolete
 ./install.sh
 [ ! -e /usr/local/share/raftfs/obsolete ]
-(cd /usr/local/share && ls man/man1/raftctl.1 bash-completion/completions/raftctl doc/raftfs/licenses/glibc)
+(cd /usr/local/share && ls man/man1/raftctl.1 bash-completion/completions/raftctl zsh/site-functions/_raftctl \
+	fish/vendor_completions.d/raftctl.fish doc/raftfs/licenses/glibc)
 PATH=/usr/local/bin:$PATH
 
 # ---- names ----

@@ -1,4 +1,4 @@
-/* The command 'raftctl __complete', which contrib/completion/raftfs.bash calls. */
+/* The command 'raftctl __complete', which the scripts in contrib/completion/ call. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"

@@ -75,7 +75,7 @@ def test_the_manual_of_raftctl_is_up_to_date(env):
 
 def test_every_key_of_the_cluster_file_is_in_its_manual():
     source = (TREE / "src" / "config" / "config.c").read_text()
-    keys = re.findall(r'^\t(?:TEXT|PATH|INTEGER|SWITCH)\("\w+\.(\w+)', source, flags=re.M)
+    keys = re.findall(r'^\t(?:TEXT|PATH|INTEGER|SIZE|MILLISECONDS|SECONDS|SWITCH)\("\w+\.(\w+)', source, flags=re.M)
     check(len(keys) > 20, f"only these keys were found: {keys}")
     text = manual("cluster.toml.5")
     for key in keys:
@@ -99,6 +99,7 @@ def test_make_install_puts_everything_in_its_place(env):
                        ("usr/lib/systemd/system/raftfs-sync@.service", 0o644), ("usr/lib/systemd/system/raftfs-sync-prepare@.service", 0o644),
                        ("usr/lib/sysusers.d/raftfs.conf", 0o644), ("usr/lib/tmpfiles.d/raftfs.conf", 0o644), ("usr/share/man/man8/mount.raftfs.8", 0o644),
                        ("usr/share/man/man5/cluster.toml.5", 0o644), ("usr/share/bash-completion/completions/raftctl", 0o644),
+                       ("usr/share/zsh/site-functions/_raftd", 0o644), ("usr/share/fish/vendor_completions.d/raftfs.fish", 0o644),
                        ("usr/share/doc/raftfs/internals/leases.md", 0o644), ("usr/share/raftfs/prometheus/raftfs.rules.yml", 0o644),
                        ("usr/share/doc/raftfs/operate/operations.md", 0o644), ("usr/share/doc/raftfs/examples/three-hosts.toml", 0o644)):
         check((root / path).is_file(), f"{path} is not installed")
