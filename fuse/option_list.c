@@ -10,6 +10,7 @@
 #include "../src/base/check.h"
 #include "../src/base/clock.h"
 #include "../src/base/mem.h"
+#include "../src/config/path_expand.h"
 #include "../src/model/op.h"
 #include "../src/base/text.h"
 
@@ -74,12 +75,19 @@ static int parse_cache(struct mount_options *o, const char *text, struct rfs_err
 	return rfs_err_set(err, -EINVAL, "-o cache=%s: must be off, or a size such as 64M", text);
 }
 
+/* A number without a unit counts MiB. */
 static int parse_saved_max(struct mount_options *o, const char *text, struct rfs_err *err)
 {
-	if (parse_number(text, 10, MOUNT_SAVED_MIB_MAX, &o->saved_max_mib) && o->saved_max_mib > 0)
-		return 0;
-	return rfs_err_set(err, -EINVAL, "-o saved_max=%s: must be a number of MiB from 1 to %u",
-	                   text, MOUNT_SAVED_MIB_MAX);
+	const uint64_t per_mib = text[strspn(text, "0123456789")] == '\0' ? 1 : 1u << 20;
+	uint64_t n;
+
+	if (!text_to_amount(text, &n) || n < per_mib || n > MOUNT_SAVED_MIB_MAX * per_mib)
+		return rfs_err_set(
+		        err, -EINVAL,
+		        "-o saved_max=%s: must be a size from 1M to %uM, or a number of MiB", text,
+		        MOUNT_SAVED_MIB_MAX);
+	o->saved_max_mib = (uint32_t)(n / per_mib);
+	return 0;
 }
 
 static int parse_read(struct mount_options *o, const char *text, struct rfs_err *err)
@@ -203,7 +211,7 @@ static int set_path(char **path, const char *word, const char *text, struct rfs_
 	if (text[0] == '\0')
 		return rfs_err_set(err, -EINVAL, "-o %s needs a path", word);
 	free(*path);
-	*path = mem_strdup(text);
+	*path = path_expand_unless_exists(".", text);
 	return 0;
 }
 
@@ -269,8 +277,9 @@ const struct option_row option_rows[] = {
 	 "With read=available: keep a copy of all files in DIR, and read from it during an outage. "
 	 "A host without a node keeps such a copy by default.",
 	 MEMBER(saved)},
-	{WORDS("saved_max=MIB"), OPTION_MAY_CHANGE, "128",
-	 "The largest size, in MiB, of the copy of all files that the mount keeps for outages.",
+	{WORDS("saved_max=SIZE"), OPTION_MAY_CHANGE, "128M",
+	 "The largest size of the copy of all files that the mount keeps for outages; a number "
+	 "without a unit counts MiB.",
 	 .parse = parse_saved_max},
 	{WORDS("cache=SIZE", "cache=off"), FIXED_LEASE, "64M",
 	 "How much memory the mount uses to cache files.",

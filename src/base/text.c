@@ -1,10 +1,14 @@
 /* Shows arbitrary bytes as text that is safe for a terminal, and parses numbers. */
 #include "text.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include "mem.h"
+
+#define DIGITS "0123456789"
 
 /* Get the length and the code point of the UTF-8 sequence at `p`. Returns 0 if it is not valid (RFC
  * 3629: no overlong forms, no surrogates, nothing above U+10FFFF). */
@@ -150,7 +154,7 @@ void text_print(FILE *f, const char *fmt, ...)
 
 bool text_to_number(const char *text, uint64_t *n)
 {
-	size_t digits = strspn(text, "0123456789");
+	size_t digits = strspn(text, DIGITS);
 
 	if (digits == 0 || digits > 19 || text[digits] != '\0')
 		return false;
@@ -158,21 +162,40 @@ bool text_to_number(const char *text, uint64_t *n)
 	return true;
 }
 
+/* Parse the unit of an amount, such as "", "B", "k", "Mi" or "GiB", into the exponent of 2 that it stands for. */
+static bool parse_amount_unit(const char *unit, unsigned *shift)
+{
+	static const char prefixes[] = "KMGT";
+	const char *prefix = *unit != '\0' ? strchr(prefixes, toupper((unsigned char)*unit)) : NULL;
+
+	*shift = 0;
+	if (prefix != NULL) {
+		*shift = 10 * (unsigned)(prefix - prefixes + 1);
+		unit += unit[1] == 'i' || unit[1] == 'I' ? 2 : 1;
+	}
+	return *unit == '\0' || strcasecmp(unit, "B") == 0;
+}
+
 bool text_to_amount(const char *text, uint64_t *n)
 {
-	static const char units[] = "KMGT";
-	const char *end = text + strspn(text, "0123456789");
-	const char *unit = *end != '\0' ? strchr(units, *end) : NULL;
-	unsigned shift = unit != NULL ? 10 * (unsigned)(unit - units + 1) : 0;
+	const char *point = text + strspn(text, DIGITS);
+	const size_t decimals = *point == '.' ? strspn(point + 1, DIGITS) : 0;
+	const char *end = decimals > 0 ? point + 1 + decimals : point;
+	uint64_t whole, fraction = 0;
+	unsigned shift;
 
-	if (end == text || (*end != '\0' && (unit == NULL || end[1] != '\0')))
+	if (point == text || !parse_amount_unit(end + (end[0] == ' ' && end[1] != '\0'), &shift))
+		return false;
+	if (decimals > 0 && shift == 0) /* 1.000 is a thousand in many countries */
 		return false;
 	errno = 0;
-	*n = strtoull(text, NULL, 10);
-	if (errno != 0 || *n == 0 || *n > UINT64_MAX >> shift)
+	whole = strtoull(text, NULL, 10);
+	if (errno != 0 || whole > UINT64_MAX >> shift)
 		return false;
-	*n <<= shift;
-	return true;
+	for (size_t i = decimals; i > 0; i--)
+		fraction = (fraction + ((uint64_t)(point[i] - '0') << shift)) / 10;
+	*n = (whole << shift) + fraction;
+	return *n > 0;
 }
 
 struct text_count text_count(uint64_t n, const char *singular, const char *plural)

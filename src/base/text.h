@@ -35,7 +35,7 @@ struct text_count text_count(uint64_t n, const char *singular, const char *plura
 /* Parse a decimal number without a sign and with at most 19 digits. */
 bool text_to_number(const char *text, uint64_t *n);
 
-/* Parse a number above 0 such as "100", "64K", "10M", "2G" or "1T". */
+/* Parse a size or count above 0, such as "100", "64K", "1.5g", "10 GB" or "1TiB". All units are powers of 1024. */
 bool text_to_amount(const char *text, uint64_t *n);
 
 #endif

@@ -17,6 +17,9 @@
 #include "../base/mem.h"
 #include "../model/op.h"
 #include "page_address.h"
+#include "paths.h"
+#include "slips.h"
+#include "unit.h"
 
 #define FILE_BYTES_MAX  (1u << 20)
 #define ELECTION_MS_MAX 60000
@@ -45,7 +48,7 @@ static const struct config defaults = {
 
 struct loader {
 	struct config cfg;
-	struct config_node node; /* the [[node]] that is being read */
+	struct config_node node;               /* the [[node]] that is being read */
 	char advertise[CONFIG_ENDPOINT_BYTES]; /* of `node` */
 	char tls_mode[16], key_mode[16];
 
@@ -64,6 +67,7 @@ struct key {
 	int64_t min, max;    /* range of an integer; max 0: the newest protocol version */
 	const char *example; /* for the error if the key is missing; NULL: it is optional */
 	bool is_path;        /* the value is a path */
+	enum unit unit;
 };
 
 /* clang-format off */
@@ -72,6 +76,9 @@ struct key {
 	 .size = sizeof(((struct loader *)0)->member), __VA_ARGS__}
 #define INTEGER(full_name, member, least, most, ...)                                               \
 	KEY(full_name, TOML_INTEGER, member, .min = (least), .max = (most), __VA_ARGS__)
+#define SIZE(...)                    INTEGER(__VA_ARGS__, .unit = UNIT_BYTES)
+#define MILLISECONDS(...)            INTEGER(__VA_ARGS__, .unit = UNIT_MS)
+#define SECONDS(...)                 INTEGER(__VA_ARGS__, .unit = UNIT_SECONDS)
 #define TEXT(full_name, member, ...) KEY(full_name, TOML_STRING, member, __VA_ARGS__)
 #define PATH(full_name, member, ...) TEXT(full_name, member, .is_path = true, __VA_ARGS__)
 #define SWITCH(full_name, member)    KEY(full_name, TOML_BOOLEAN, member)
@@ -80,25 +87,25 @@ struct key {
 static const struct key keys[] = {
 	TABLE("cluster"),
 	TEXT("cluster.name", cfg.name, .example = "[cluster] name = \"demo\""),
-	PATH("cluster.data_directory", cfg.data_directory),
+	TEXT("cluster.data_directory", cfg.data_directory_text),
 	INTEGER("cluster.protocol_version_max", cfg.protocol_version_max, FS_VERSION_MIN, 0),
-	INTEGER("cluster.quota_bytes", cfg.quota_bytes, 1, INT64_MAX),
-	INTEGER("cluster.memory_bytes", cfg.memory_bytes, 8 << 20, 1LL << 40),
-	INTEGER("cluster.check_interval_s", cfg.check_interval_s, 0, 365 * 24 * 3600),
+	SIZE("cluster.quota_bytes", cfg.quota_bytes, 1, INT64_MAX),
+	SIZE("cluster.memory_bytes", cfg.memory_bytes, 8 << 20, 1LL << 40),
+	SECONDS("cluster.check_interval_s", cfg.check_interval_s, 0, 365 * 24 * 3600),
 	TABLE("raft"),
 	TABLE("raft.election_timeout_ms"),
-	INTEGER("raft.election_timeout_ms.min", cfg.election_min_ms, 1, ELECTION_MS_MAX,
-	        .example = "election_timeout_ms = { min = 500, max = 1000 }"),
-	INTEGER("raft.election_timeout_ms.max", cfg.election_max_ms, 1, ELECTION_MS_MAX,
-	        .example = "election_timeout_ms = { min = 500, max = 1000 }"),
-	INTEGER("raft.heartbeat_interval_ms", cfg.heartbeat_ms, 1, ELECTION_MS_MAX),
+	MILLISECONDS("raft.election_timeout_ms.min", cfg.election_min_ms, 1, ELECTION_MS_MAX,
+	             .example = "election_timeout_ms = { min = 500, max = 1000 }"),
+	MILLISECONDS("raft.election_timeout_ms.max", cfg.election_max_ms, 1, ELECTION_MS_MAX,
+	             .example = "election_timeout_ms = { min = 500, max = 1000 }"),
+	MILLISECONDS("raft.heartbeat_interval_ms", cfg.heartbeat_ms, 1, ELECTION_MS_MAX),
 	TABLE("client"),
-	INTEGER("client.session_timeout_ms", cfg.session_timeout_ms, 1000, 3600000),
+	MILLISECONDS("client.session_timeout_ms", cfg.session_timeout_ms, 1000, 3600000),
 	TABLE("log"),
-	INTEGER("log.keep_bytes", cfg.keep_bytes, 1 << 20, 1LL << 40),
+	SIZE("log.keep_bytes", cfg.keep_bytes, 1 << 20, 1LL << 40),
 	INTEGER("log.keep_entries", cfg.keep_entries, 1, 1000000000),
 	TABLE("api"),
-	INTEGER("api.events_bytes", cfg.events_bytes, 8 << 20, 1LL << 32),
+	SIZE("api.events_bytes", cfg.events_bytes, 8 << 20, 1LL << 32),
 	TEXT("api.key_mode", key_mode),
 	INTEGER("api.key_uid", cfg.key_uid, 0, CONFIG_NO_ID - 1),
 	INTEGER("api.key_gid", cfg.key_gid, 0, CONFIG_NO_ID - 1),
@@ -146,6 +153,37 @@ static const struct key *find_key(const char *name)
 		if (strcmp(keys[i].name, name) == 0)
 			return &keys[i];
 	return NULL;
+}
+
+static enum notation get_notation(const struct key *k)
+{
+	if (k == find_key("raft.election_timeout_ms"))
+		return NOTATION_RANGE;
+	if (k->type == TOML_STRING)
+		return NOTATION_TEXT;
+	if (k->type == TOML_BOOLEAN)
+		return NOTATION_SWITCH;
+	if (k->type != TOML_INTEGER)
+		return NOTATION_OTHER;
+	if (k->unit == UNIT_NONE)
+		return NOTATION_NUMBER;
+	return k->unit == UNIT_BYTES ? NOTATION_SIZE : NOTATION_TIME;
+}
+
+/* Such as "port" for node.port. */
+static const char *get_short_name(const struct key *k)
+{
+	const char *dot = strrchr(k->name, '.');
+
+	return dot != NULL ? dot + 1 : k->name;
+}
+
+static enum notation find_notation(const char *short_name)
+{
+	for (size_t i = 0; i < N_KEYS; i++)
+		if (strcmp(get_short_name(&keys[i]), short_name) == 0)
+			return get_notation(&keys[i]);
+	return NOTATION_OTHER;
 }
 
 /* Number of the line that sets the key `name`; 0: the cluster file does not set it. */
@@ -203,23 +241,46 @@ static int report_unknown(struct loader *l, unsigned line, const char *name, con
 	                   skip > 0 ? "" : "tables and ", list);
 }
 
-/* ---- values ---- */
-
-static int resolve_path(struct loader *l, const char *key, const char *path,
-                        char out[CONFIG_PATH_MAX])
+static bool holds_only_digits(const struct toml_node *string)
 {
-	int folder = (int)(strrchr(l->cfg.path, '/') - l->cfg.path), n;
+	size_t len;
+	const char *text = toml_string(string, &len);
 
-	while (strncmp(path, "./", 2) == 0)
-		path += 2 + strspn(path + 2, "/");
-	if (path[0] == '/')
-		n = snprintf(out, CONFIG_PATH_MAX, "%s", path);
-	else if (strcmp(path, ".") == 0 && folder > 0)
-		n = snprintf(out, CONFIG_PATH_MAX, "%.*s", folder, l->cfg.path);
-	else
-		n = snprintf(out, CONFIG_PATH_MAX, "%.*s/%s", folder, l->cfg.path, path);
-	return n < CONFIG_PATH_MAX ? 0 : report(l, key, "the path is too long");
+	return strspn(text, "0123456789") == len;
 }
+
+static int report_type(struct loader *l, const struct key *k, const struct toml_node *n)
+{
+	const enum toml_type type = toml_type_of(n);
+	const char *wanted = k->type == TOML_INTEGER ? unit_describe(k->unit) : type_name(k->type);
+	const char *advice = "";
+
+	if (k->type == TOML_ARRAY)
+		return report(l, k->name,
+		              "the nodes must be written as [[node]], once for each node");
+	if (get_notation(k) == NOTATION_RANGE)
+		advice = "; for example: election_timeout_ms = { min = 500, max = 1000 }";
+	else if (k->type == TOML_STRING && type != TOML_TABLE && type != TOML_ARRAY)
+		advice = ". Put the value in quotes";
+	else if (k->type == TOML_INTEGER && type == TOML_STRING && !holds_only_digits(n))
+		advice = ". Write it in digits, without quotes or a unit";
+	else if (k->type != TOML_TABLE && type == TOML_STRING)
+		advice = ". Write it without quotes";
+	return report(l, k->name, "must be %s, but is %s%s", wanted, type_name(type), advice);
+}
+
+/* Add to the error about `text` that it has a character which the reader cannot see or tell from another. */
+static int mention_lookalike(struct loader *l, const char *text)
+{
+	const char *name = slips_name_lookalike(text);
+	const struct rfs_err first = *l->err;
+
+	if (name == NULL)
+		return first.code;
+	return rfs_err_set(l->err, first.code, "%s. The value contains %s", first.msg, name);
+}
+
+/* ---- values ---- */
 
 static int load_string(struct loader *l, const struct key *k, const struct toml_node *n, char *to)
 {
@@ -233,9 +294,10 @@ static int load_string(struct loader *l, const struct key *k, const struct toml_
 		              k->size - 1, len);
 	if (memchr(text, '\0', len) != NULL)
 		return report(l, k->name, "the text must not contain a NUL byte");
-	if (k->is_path)
-		return resolve_path(l, k->name, text, to);
-	memcpy(to, text, len + 1);
+	if (!k->is_path)
+		memcpy(to, text, len + 1);
+	else if (!config_path_resolve(l->cfg.path, text, to))
+		return report(l, k->name, "the path is too long");
 	return 0;
 }
 
@@ -246,11 +308,31 @@ static uint32_t newest_version(void)
 	return getenv("RAFTFS_TEST_NEXT_VERSION") != NULL ? FS_VERSION_TEST : FS_VERSION_MAX;
 }
 
+static int read_with_unit(struct loader *l, const struct key *k, const struct toml_node *n,
+                          int64_t *v)
+{
+	size_t len;
+	const char *text = toml_string(n, &len);
+	uint64_t number;
+
+	if (strlen(text) != len || !unit_parse(k->unit, text, &number)) {
+		(void)report(l, k->name, "must be %s, but is \"%s\"", unit_describe(k->unit), text);
+		return mention_lookalike(l, text);
+	}
+	if (number < (uint64_t)k->min || number > (uint64_t)k->max)
+		return report(l, k->name, "must be %lld to %lld %s, but \"%s\" is %llu",
+		              (long long)k->min, (long long)k->max, unit_name(k->unit), text,
+		              (unsigned long long)number);
+	*v = (int64_t)number;
+	return 0;
+}
+
 static int load_integer(struct loader *l, const struct key *k, const struct toml_node *n, void *to)
 {
 	int64_t v = 0, max = k->max != 0 ? k->max : newest_version();
 
-	rfs_check(toml_integer(n, &v));
+	if (!toml_integer(n, &v) && read_with_unit(l, k, n, &v) != 0)
+		return l->err->code;
 	if (v < k->min || v > max)
 		return report(l, k->name, "the number must be %lld to %lld, but is %lld",
 		              (long long)k->min, (long long)max, (long long)v);
@@ -292,12 +374,9 @@ static int load_table(struct loader *l, const char *name, const struct toml_node
 		if (k == NULL || !is_in_table(full, name))
 			return report_unknown(l, line, full, name);
 		l->lines[k - keys] = line = toml_line(n);
-		if (k->type == TOML_ARRAY && toml_type_of(n) != TOML_ARRAY)
-			return report(l, full,
-			              "the nodes must be written as [[node]], once for each node");
-		if (toml_type_of(n) != k->type)
-			return report(l, full, "must be %s, but is %s", type_name(k->type),
-			              type_name(toml_type_of(n)));
+		if (toml_type_of(n) != k->type &&
+		    !(toml_type_of(n) == TOML_STRING && k->unit != UNIT_NONE))
+			return report_type(l, k, n);
 		to = (char *)l + k->at;
 		if (k->type == TOML_TABLE)
 			rc = load_table(l, k->name, n);
@@ -386,6 +465,22 @@ static int append_node(struct loader *l, const struct config_node *n)
 	return rc;
 }
 
+static int report_host(struct loader *l, const char *text)
+{
+	char host[CONFIG_HOST_MAX + 1];
+	uint16_t port;
+
+	if (config_parse_endpoint(text, host, &port) == 0)
+		return report(l, "node.host",
+		              "\"%s\" is not a host name or address, because it has a port. Write "
+		              "host = \"%s\" and port = %u",
+		              text, host, port);
+	(void)report(l, "node.host",
+	             "\"%s\" is not a host name or address to which other nodes can connect%s",
+	             text, config_host_is_any(text) ? "; name one with advertise" : "");
+	return mention_lookalike(l, text);
+}
+
 /* With `advertise`, the keys `host` and `port` only say where the node listens. */
 static int take_addresses(struct loader *l, struct config_node *n)
 {
@@ -394,17 +489,15 @@ static int take_addresses(struct loader *l, struct config_node *n)
 	uint16_t port = n->port;
 
 	if (!config_host_ok(n->host) && !(advertises && config_host_is_any(n->host)))
-		return report(l, "node.host",
-		              "\"%s\" is not a host name or address to which other nodes can "
-		              "connect%s",
-		              n->host,
-		              config_host_is_any(n->host) ? "; name one with advertise" : "");
+		return report_host(l, n->host);
 	if (!advertises)
 		return 0;
-	if (config_parse_address(l->advertise, false, host, &port) != 0)
-		return report(l, "node.advertise",
-		              "\"%s\" is not a HOST or HOST:PORT to which other nodes can connect",
-		              l->advertise);
+	if (config_parse_address(l->advertise, false, host, &port) != 0) {
+		(void)report(l, "node.advertise",
+		             "\"%s\" is not a HOST or HOST:PORT to which other nodes can connect",
+		             l->advertise);
+		return mention_lookalike(l, l->advertise);
+	}
 	config_set_announced(n, host, port);
 	return 0;
 }
@@ -506,10 +599,12 @@ static int check_tls(struct loader *l)
 		return report_line(l, *line_of(l, "tls"), "tls.ca",
 		                   "this key is missing; for example: ca = \"tls/ca.pem\"");
 	tls->optional = strcmp(l->tls_mode, "optional") == 0;
-	if (l->tls_mode[0] != '\0' && !tls->optional && strcmp(l->tls_mode, "required") != 0)
-		return report(l, "tls.mode",
-		              "the TLS mode must be \"required\" or \"optional\", but is \"%s\"",
-		              l->tls_mode);
+	if (l->tls_mode[0] != '\0' && !tls->optional && strcmp(l->tls_mode, "required") != 0) {
+		(void)report(l, "tls.mode",
+		             "the TLS mode must be \"required\" or \"optional\", but is \"%s\"",
+		             l->tls_mode);
+		return mention_lookalike(l, l->tls_mode);
+	}
 	if (check_pair(l, "tls.cert", "tls.key") != 0)
 		return l->err->code;
 	return check_pair(l, "tls.client_cert", "tls.client_key");
@@ -556,21 +651,25 @@ static int check_key_mode(struct loader *l)
 
 static int check_cluster(struct loader *l)
 {
+	const char *data = l->cfg.data_directory_text;
 	int rc = check_required(l, "cluster", 1); /* not checked yet if the file has no [cluster] */
 
 	if (rc != 0)
 		return rc;
-	if (!cert_word_ok(l->cfg.name))
-		return report(
+	if (!cert_word_ok(l->cfg.name)) {
+		(void)report(
 		        l, "cluster.name",
 		        "the cluster's name may contain only letters, digits, '.', '_' and '-'");
+		return mention_lookalike(l, l->cfg.name);
+	}
 	if (l->cfg.n_nodes == 0 && l->cfg.tls.managed[0] == '\0')
 		return report_line(l, 1, "node",
 		                   "the file has no node; each node is a table: [[node]] with id = "
 		                   "1, host = \"127.0.0.1\", port = 7001");
-	return l->cfg.data_directory[0] != '\0'
-	               ? 0
-	               : resolve_path(l, "cluster.data_directory", "data", l->cfg.data_directory);
+	if (!config_path_resolve_pinned(l->cfg.path, data[0] != '\0' ? data : "data",
+	                                l->cfg.data_directory))
+		return report(l, "cluster.data_directory", "the path is too long");
+	return 0;
 }
 
 /* ---- the file ---- */
@@ -589,6 +688,25 @@ static int read_file(const char *path, struct buf *text, struct rfs_err *err)
 		        "%s: the file is larger than %u bytes, so it cannot be a cluster file",
 		        path, FILE_BYTES_MAX);
 	return 0;
+}
+
+static int parse_file(const char *path, const struct buf *text, struct toml_doc **doc,
+                      struct rfs_err *err)
+{
+	char *reason = NULL, *explanation;
+	unsigned line = 0;
+
+	if ((*doc = toml_parse((const char *)text->data, text->len, &reason, &line)) != NULL)
+		return 0;
+	explanation = slips_explain((const char *)text->data, text->len, &line, find_notation);
+	if (explanation != NULL) {
+		free(reason);
+		reason = explanation;
+	}
+	(void)rfs_err_set(err, RFS_ECONFIG, "%s:%u: %s", path, line,
+	                  reason != NULL ? reason : "not TOML");
+	free(reason);
+	return RFS_ECONFIG;
 }
 
 static void find_owner(struct config *cfg)
@@ -622,22 +740,15 @@ static void find_local_nodes(struct config *cfg)
 int config_load(struct config *cfg, const char *path, struct rfs_err *err)
 {
 	struct loader *l;
-	struct toml_doc *doc;
+	struct toml_doc *doc = NULL;
 	struct buf text = {0};
-	char *reason = NULL;
-	unsigned line = 0;
 	int rc = read_file(path, &text, err);
 
-	doc = rc == 0 ? toml_parse((const char *)text.data, text.len, &reason, &line) : NULL;
+	if (rc == 0)
+		rc = parse_file(path, &text, &doc, err);
 	buf_free(&text);
 	if (rc != 0)
 		return rc;
-	if (doc == NULL) {
-		rc = rfs_err_set(err, RFS_ECONFIG, "%s:%u: %s", path, line,
-		                 reason != NULL ? reason : "not TOML");
-		free(reason);
-		return rc;
-	}
 	l = mem_zalloc(sizeof(*l));
 	l->path = path;
 	l->err = err;

@@ -33,6 +33,7 @@ struct config {
 	/* Where nodes store their data, as an absolute path. In the cluster file, the path may be
 	 * relative to the folder of that file. */
 	char data_directory[CONFIG_PATH_MAX];
+	char data_directory_text[CONFIG_PATH_MAX]; /* as the file has it, such as "~/data"; "": not set */
 	/* User id of the owner of data_directory or, if that does not exist on this host, of the
 	 * cluster file. Without TLS, the program at the other end of a connection on a loopback
 	 * address must run as this user, as the user of this process, or as root. */

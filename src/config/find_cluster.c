@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../base/mountinfo.h"
+#include "path_expand.h"
 
 #define CLUSTER_FILE              "cluster.toml"
 #define CLUSTER_FILE_OF_HOST      "/etc/raftfs/cluster.toml"
@@ -58,6 +59,17 @@ static int use_named_file(const char *file, const char *by, char path[CONFIG_PAT
 	return config_absolute(file, path, err);
 }
 
+/* No shell expands the ~ in --cluster=~/FILE, or in a unit of systemd. */
+static int use_typed_file(const char *file, const char *by, char path[CONFIG_PATH_MAX],
+                          struct rfs_err *err)
+{
+	char *expanded = path_expand_unless_exists(".", file);
+	const int rc = use_named_file(expanded, by, path, err);
+
+	free(expanded);
+	return rc;
+}
+
 static bool is_own_file(const char *path)
 {
 	struct stat st;
@@ -90,9 +102,9 @@ int config_find(const char *given, char path[CONFIG_PATH_MAX], struct rfs_err *e
 	const char *variable = getenv("RAFTFS_CLUSTER");
 
 	if (given != NULL)
-		return use_named_file(given, "--cluster", path, err);
+		return use_typed_file(given, "--cluster", path, err);
 	if (variable != NULL && variable[0] != '\0')
-		return use_named_file(variable, "$RAFTFS_CLUSTER", path, err);
+		return use_typed_file(variable, "$RAFTFS_CLUSTER", path, err);
 	if (!is_in_mount() && access(CLUSTER_FILE, F_OK) == 0)
 		return config_absolute(CLUSTER_FILE, path, err);
 	if (access(CLUSTER_FILE_OF_HOST, F_OK) == 0)

@@ -1,6 +1,7 @@
 /* The data directory of a node. Only the code in src/datadir/ knows which files it contains.
  *
  *   paths.h          the names of the files; renames a directory to set it aside
+ *   placement.h      finds the same directory for a setting such as "~/data", whoever starts the node
  *   lock.h           keeps a second process out
  *   founder_ids.h    the first members of the cluster
  *   left_out.h       the voters that a recovery removed

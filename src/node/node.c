@@ -13,7 +13,9 @@
 #include "../base/file_system.h"
 #include "../base/mem.h"
 #include "../base/spares.h"
+#include "../config/data_warning.h"
 #include "../datadir/current_date.h"
+#include "../datadir/placement.h"
 #include "../datadir/split_files.h"
 #include "../datadir/lock.h"
 #include "../net/revocation.h"
@@ -409,6 +411,15 @@ static void configure_malloc(void)
 	spares_enable();
 }
 
+static int settle_placement(const struct node *n, struct rfs_err *err)
+{
+	struct rfs_err warning = {0};
+
+	if (config_data_directory_has_warning(&n->config, &warning))
+		log_warn("%s", warning.msg);
+	return datadir_settle_placement(&n->config, n->id, err);
+}
+
 int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
                struct rfs_err *err)
 {
@@ -421,6 +432,8 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	    !datadir_has(n->dir.path, DATADIR_LOG))
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu", n->config.path,
 		                 ull(n->id));
+	if (rc == 0 && opts->data_dir == NULL)
+		rc = settle_placement(n, err);
 	if (rc == 0)
 		rc = node_share_files(n, err);
 	if (rc == 0)

@@ -16,6 +16,7 @@
 #include "../config/address_options.h"
 #include "../config/config.h"
 #include "../datadir/paths.h"
+#include "../datadir/placement.h"
 #include "../datadir/recover.h"
 #include "../node/node.h"
 #include "../raft/raft.h"
@@ -493,6 +494,8 @@ static int rebuild(const struct config *config, const struct args *a, struct tls
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s: no [[node]] has id %llu, so --rebuild needs --listen",
 		                   config->path, (unsigned long long)a->id);
+	if (a->data_dir == NULL && datadir_settle_placement(config, a->id, err) != 0)
+		return err->code;
 	if (a->data_dir != NULL)
 		(void)snprintf(dir, sizeof(dir), "%s", a->data_dir);
 	else
@@ -522,6 +525,9 @@ int main(int argc, char **argv)
 	log_set_name(name);
 	if ((zone_warning = time_zone_take_warning()) != NULL)
 		log_warn("%s", zone_warning);
+	if (args.data_dir != NULL && args.data_dir[0] == '~')
+		log_warn("--data-dir %s: no shell has expanded the ~, so this means ./%s",
+		         args.data_dir, args.data_dir);
 	if (find_config(&config, &args, &err) != 0 ||
 	    config_tls_node(&config, args.id, &tls, &err) != 0) {
 		log_error("%s", err.msg);

@@ -11,6 +11,8 @@
 #include "../../src/base/buf.h"
 #include "../../src/model/op.h"
 #include "../../src/config/config.h"
+#include "../../src/config/data_warning.h"
+#include "../../src/config/paths.h"
 
 #define NAMED "[cluster]\nname = \"demo\"\n" /* two lines */
 #define NODE  "[[node]]\nid = 1\nhost = \"127.0.0.1\"\nport = 7001\n"
@@ -192,7 +194,189 @@ START_TEST(test_a_refused_file_does_not_change_the_configuration)
 }
 END_TEST
 
+START_TEST(test_sizes_and_times_take_units)
+{
+	ck_assert_msg(load(NAMED "quota_bytes = \"10G\"\nmemory_bytes = \"1.5 GiB\"\n"
+	                         "check_interval_s = \"1d 12h\"\n[raft]\n"
+	                         "election_timeout_ms = { min = \"1.5s\", max = \"2000\" }\n"
+	                         "heartbeat_interval_ms = \"250ms\"\n"
+	                         "[client]\nsession_timeout_ms = \"5m\"\n[log]\nkeep_bytes = \"5m\"\n"
+	                         "[api]\nevents_bytes = \"64MB\"\n" NODE) == 0,
+	              "%s", err.msg);
+	ck_assert(cfg.quota_bytes == 10ull << 30 && cfg.memory_bytes == 1536 << 20);
+	ck_assert(cfg.keep_bytes == 5 << 20 && cfg.events_bytes == 64 << 20);
+	ck_assert(cfg.election_min_ms == 1500 && cfg.election_max_ms == 2000);
+	ck_assert(cfg.heartbeat_ms == 250 && cfg.session_timeout_ms == 300000);
+	ck_assert_uint_eq(cfg.check_interval_s, 36 * 3600);
+}
+END_TEST
+
+START_TEST(test_a_file_from_windows_is_read)
+{
+	ck_assert_int_eq(load("\ufeff[cluster]\r\nname = \"a\"\r\nquota_bytes = \"1K\"\r\n" NODE), 0);
+	ck_assert_uint_eq(cfg.quota_bytes, 1024);
+}
+END_TEST
+
+START_TEST(test_a_path_is_expanded_unless_its_name_exists)
+{
+	static const char text[] = NAMED "data_directory = \"~/data\"\n[tls]\nca = \"$HOME/ca\"\n"
+	                                 "cert = \"~/{id}.pem\"\nkey = \"/k/${HOME}\"\n" NODE;
+	struct rfs_err warning = {0};
+
+	ck_assert_int_eq(setenv("HOME", "/home/ann", 1), 0);
+	ck_assert_int_eq(load(text), 0);
+	ck_assert_str_eq(cfg.data_directory, "/home/ann/data");
+	ck_assert_str_eq(cfg.tls.ca, "/home/ann/ca");
+	ck_assert_str_eq(cfg.tls.cert, "/home/ann/{id}.pem");
+	ck_assert_str_eq(cfg.tls.key, "/k//home/ann");
+	ck_assert(!config_data_directory_has_warning(&cfg, &warning));
+
+	ck_assert_int_eq(symlink("unmounted", "~"), 0);
+	ck_assert_int_eq(load(text), 0);
+	ck_assert_int_eq(unlink("~"), 0);
+	ck_assert_str_eq(cfg.data_directory + strlen(dir), "/~/data");
+	ck_assert_str_eq(cfg.tls.cert + strlen(dir), "/~/{id}.pem");
+	ck_assert_str_eq(cfg.tls.ca, "/home/ann/ca");
+	ck_assert(config_data_directory_has_warning(&cfg, &warning));
+
+	ck_assert_int_eq(load(NAMED "data_directory = \"$NO_SUCH_VARIABLE/d\"\n" NODE), 0);
+	ck_assert_str_eq(cfg.data_directory + strlen(dir), "/$NO_SUCH_VARIABLE/d");
+	ck_assert(config_data_directory_has_warning(&cfg, &warning));
+	ck_assert_ptr_nonnull(strstr(warning.msg, "cannot be expanded"));
+	ck_assert_int_eq(load(NAMED "data_directory = \"./~/d\"\n" NODE), 0);
+	ck_assert_str_eq(cfg.data_directory + strlen(dir), "/~/d");
+	ck_assert(!config_data_directory_has_warning(&cfg, &warning));
+}
+END_TEST
+
+START_TEST(test_a_stray_character_in_the_data_directory_is_kept_with_a_warning)
+{
+	struct rfs_err warning = {0};
+
+	ck_assert_int_eq(load(NAMED "data_directory = \" /srv\"\n" NODE), 0);
+	ck_assert_str_eq(cfg.data_directory + strlen(dir), "/ /srv");
+	ck_assert(config_data_directory_has_warning(&cfg, &warning));
+	ck_assert_ptr_nonnull(strstr(warning.msg, "a space at its beginning"));
+	ck_assert_int_eq(load(NAMED "data_directory = \"\u201c/srv\u201d\"\n" NODE), 0);
+	ck_assert(config_data_directory_has_warning(&cfg, &warning));
+	ck_assert_ptr_nonnull(strstr(warning.msg, "typographic quotes"));
+}
+END_TEST
+
+START_TEST(test_an_existing_full_path_with_a_dollar_sign_gets_no_warning)
+{
+	struct rfs_err warning = {0};
+	char text[sizeof(dir) + 200];
+
+	(void)snprintf(text, sizeof(text), NAMED "data_directory = \"%s/a$HOME\"\n" NODE, dir);
+	ck_assert_int_eq(mkdir("a$HOME", 0700), 0);
+	ck_assert_int_eq(load(text), 0);
+	ck_assert_str_eq(cfg.data_directory + strlen(dir), "/a$HOME");
+	ck_assert(!config_data_directory_has_warning(&cfg, &warning));
+	ck_assert_int_eq(rmdir("a$HOME"), 0);
+}
+END_TEST
+
 /* ---- invalid files ---- */
+
+START_TEST(test_a_wrong_size_or_time_is_refused_with_the_right_forms)
+{
+	static const char *const sizes[] = {"10X", "1,5G", "1.000", "-1G", "5s", "1G\\u0000", "16777216T"};
+	char text[200];
+
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		(void)snprintf(text, sizeof(text), NAMED "quota_bytes = \"%s\"\n" NODE, sizes[i]);
+		refused(text, 3, "cluster.quota_bytes", "a size such as \"64M\"");
+	}
+	refused(NAMED "quota_bytes = \"8388608T\"\n", 3, "cluster.quota_bytes", "must be 1 to");
+	refused(NAMED "quota_bytes = \"10\u00a0G\"\n", 3, "cluster.quota_bytes", "a no-break space");
+	refused(NAMED "memory_bytes = \"1M\"\n", 3, "cluster.memory_bytes", "\"1M\" is 1048576");
+	refused(NAMED "check_interval_s = \"500ms\"\n", 3, "cluster.check_interval_s", "of seconds");
+	refused(NAMED "[raft]\nheartbeat_interval_ms = \"0.1\"\n", 4, "raft.heart", "\"500ms\"");
+	refused(NAMED "[log]\nkeep_entries = \"1K\"\n", 4, "log.keep_entries", "a whole number");
+}
+END_TEST
+
+START_TEST(test_a_slip_is_refused_with_its_cause_and_the_right_spelling)
+{
+	static const struct {
+		const char *line, *cause, *meant;
+	} slips[] = {
+	        {"host = 127.0.0.1", "needs quotes", "host = \"127.0.0.1\""},
+	        {"  host=::1 # mine\r", "needs quotes", "host = \"::1\""},
+	        {"advertise = [fd00::7]:7001", "needs quotes", "advertise = \"[fd00::7]:7001\""},
+	        {"host = db-1.example.com", "needs quotes", "host = \"db-1.example.com\""},
+	        {"data_directory = ~/my data", "needs quotes", "data_directory = \"~/my data\""},
+	        {"key_mode = 0640", "needs quotes", "key_mode = \"0640\""},
+	        {"quota_bytes = 10 GB", "a size with a unit", "quota_bytes = \"10 GB\""},
+	        {"raft.heartbeat_interval_ms = 50ms", "a time", "raft.heartbeat_interval_ms = \"50ms\""},
+	        {"election_timeout_ms = {min = 500, max = 1s}", "a time",
+	         "election_timeout_ms = { min = 500, max = \"1s\" }"},
+	        {"quota_bytes = 1,000,000", "only _", "quota_bytes = 1_000_000"},
+	        {"quota_bytes = 1.000.000", "only _", "quota_bytes = 1_000_000"},
+	        {"port = 07001", "begin with 0", "port = 7001"},
+	        {"witness = Yes", "true or false", "witness = true"},
+	        {"port: 7001", "need =", "port = 7001"},
+	        {"port = 7001;", "semicolon", "port = 7001"},
+	        {"port = 7001 // mine", "comment", "port = 7001 # mine"},
+	        {"; mine", "comment", "# mine"},
+	        {"name = \"demo", "same quote", "name = \"demo\""},
+	        {"name = \u201cdemo\u201d", "typographic quotes", "name = \"demo\""},
+	        {"name = \"demo\u201d", "typographic quotes", "name = \"demo\""},
+	        {"port =\u00a07001", "a no-break space", "port = 7001"},
+	        {"ca\u00a0= \"a\u00a0#\"", "a no-break space", "ca = \"a\u00a0#\""},
+	        {"\ufeff[raft]", "a byte order mark", "[raft]"},
+	};
+	char text[200];
+
+	for (size_t i = 0; i < sizeof(slips) / sizeof(slips[0]); i++) {
+		(void)snprintf(text, sizeof(text), "\ufeff[cluster]\n%s\n" NODE, slips[i].line);
+		refused(text, 2, "", slips[i].cause);
+		ck_assert_msg(strstr(err.msg, ". Write: ") != NULL, "%s", err.msg);
+		ck_assert_str_eq(strstr(err.msg, ". Write: ") + strlen(". Write: "), slips[i].meant);
+	}
+	refused("node = [\n  {id = 1, host = 10.0.0.1},\n]\n", 2, "",
+	        "Write: { id = 1, host = \"10.0.0.1\" },");
+	refused(NAMED "[tls]\nca = \"a\"\nmode = \"optional\u00a0\"\n" NODE, 5, "tls.mode",
+	        "a no-break space");
+	refused(NAMED "\u00a0\n", 3, "", "a no-break space");
+	refused(NAMED "\n\n# caf\xe9\n", 5, "", "Save the file as UTF-8");
+	refused("[cluster]\rname = \"a\"\r", 1, "", "LF or CRLF");
+	refused_bytes("\xff\xfe[\0", 4, 1, "", "UTF-16");
+	refused(NAMED "[[node]]\nid = \"1\"\n", 4, "node.id", "Write it without quotes");
+	refused(NAMED "[[node]]\nid = \"1k\"\n", 4, "node.id", "in digits");
+	refused("[cluster]\nname = 5\n", 2, "cluster.name", "in quotes");
+	refused(NAMED "[[node]]\nid = 1\nport = 1\nhost = \"h:7001\"\n", 6, "node.host",
+	        "host = \"h\" and port = 7001");
+	refused(NAMED "[[node]]\nid = 1\nport = 1\nhost = \"db\u20111\"\n", 6, "node.host",
+	        "a no-break hyphen");
+}
+END_TEST
+
+START_TEST(test_an_unclear_value_gets_its_rule_and_no_guess)
+{
+	static const char *const lines[][2] = {
+	        {"port = 70o1", "a whole number"},
+	        {"quota_bytes = 10 * 1024", "a size in quotes"},
+	        {"quota_bytes =", "a size in quotes"},
+	        {"check_interval_s = daily", "a time in quotes"},
+	        {"host == a", "a text in quotes"},
+	        {"host = \"", "a text in quotes"},
+	        {"witness = maybe", "true or false"},
+	        {"election_timeout_ms = 150-300", "{ min = 500, max = 1000 }"},
+	        {"name = 5", "redefine"},
+	        {"```toml", "Markdown"},
+	};
+	char text[200];
+
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		(void)snprintf(text, sizeof(text), NAMED "%s\n" NODE, lines[i][0]);
+		refused(text, 3, "", lines[i][1]);
+		ck_assert_msg(strstr(err.msg, "Write:") == NULL, "%s", err.msg);
+	}
+}
+END_TEST
 
 START_TEST(test_malformed_text_is_refused_with_its_line)
 {
@@ -263,8 +447,8 @@ START_TEST(test_wrong_types_are_refused)
 	refused("raft = 1\n" NAMED NODE, 1, "raft", "must be a table");
 	refused(NAMED "[raft]\nelection_timeout_ms = 150\n" NODE, 4, "raft.election_timeout_ms",
 	        "must be a table");
-	refused(NAMED "[raft]\nelection_timeout_ms = { min = \"1\", max = 2 }\n" NODE, 4,
-	        "raft.election_timeout_ms.min", "must be a whole number, but is a string");
+	refused(NAMED "[raft]\nelection_timeout_ms = { min = [1], max = 2 }\n" NODE, 4,
+	        "raft.election_timeout_ms.min", "must be a number of milliseconds, or a time");
 	refused(NAMED "[raft]\nheartbeat_interval_ms = 50.0\n" NODE, 4,
 	        "raft.heartbeat_interval_ms", "is a number with a fraction");
 	refused(NAMED "[client]\nsession_timeout_ms = true\n" NODE, 4, "client.session_timeout_ms",
@@ -700,6 +884,14 @@ int main(void)
 	        t, test_without_a_heartbeat_interval_three_fit_into_the_shortest_election_timeout);
 	tcase_add_test(t, test_a_fixed_election_timeout_is_allowed);
 	tcase_add_test(t, test_a_refused_file_does_not_change_the_configuration);
+	tcase_add_test(t, test_sizes_and_times_take_units);
+	tcase_add_test(t, test_a_file_from_windows_is_read);
+	tcase_add_test(t, test_a_path_is_expanded_unless_its_name_exists);
+	tcase_add_test(t, test_a_stray_character_in_the_data_directory_is_kept_with_a_warning);
+	tcase_add_test(t, test_an_existing_full_path_with_a_dollar_sign_gets_no_warning);
+	tcase_add_test(t, test_a_wrong_size_or_time_is_refused_with_the_right_forms);
+	tcase_add_test(t, test_a_slip_is_refused_with_its_cause_and_the_right_spelling);
+	tcase_add_test(t, test_an_unclear_value_gets_its_rule_and_no_guess);
 	tcase_add_test(t, test_malformed_text_is_refused_with_its_line);
 	tcase_add_test(t, test_unknown_keys_and_tables_are_refused);
 	tcase_add_test(t, test_each_node_can_have_its_own_metrics_address);

@@ -109,6 +109,8 @@ START_TEST(test_read_available_has_options_of_its_own)
 	                                    "read=available,patience=0",
 	                                    "read=available,saved=",
 	                                    "read=available,saved_max=0",
+	                                    "read=available,saved_max=512K",
+	                                    "read=available,saved_max=4G",
 	                                    "read=available,saved_max=4001"};
 
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
@@ -121,6 +123,11 @@ START_TEST(test_read_available_has_options_of_its_own)
 	ck_assert_int_eq(parse_o("patience=0.1,saved=/s,saved_max=7,read=available"), 0);
 	ck_assert(o.patience_ms == 100 && o.saved_max_mib == 7);
 	ck_assert_str_eq(o.saved, "/s");
+	options_free(&o);
+	ck_assert_int_eq(setenv("HOME", "/home/ann", 1), 0);
+	ck_assert_int_eq(parse_o("saved=~/s,saved_max=1.5G,read=available"), 0);
+	ck_assert_uint_eq(o.saved_max_mib, 1536);
+	ck_assert_str_eq(o.saved, "/home/ann/s");
 }
 END_TEST
 

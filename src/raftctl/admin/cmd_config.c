@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../config/data_warning.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "foreign_config.h"
@@ -55,6 +56,8 @@ static int check_config(struct ctl *ctl)
 
 	if (config_find(given, path, &err) != 0 || config_load(&cfg, path, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	if (config_data_directory_has_warning(&cfg, &err))
+		ctl_warn(ctl, "warning: %s", err.msg);
 	print_config(ctl, &cfg);
 	return CTL_DONE;
 }

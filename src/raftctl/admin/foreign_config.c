@@ -11,8 +11,10 @@
 #include "../../base/files.h"
 #include "../../base/mem.h"
 #include "../../base/text.h"
+#include "../../config/slips.h"
 #include "../../config/config.h"
 
+#define BOM            "\xef\xbb\xbf"
 #define FILE_BYTES_MAX (1u << 20)
 /* The largest node id that the input may have. It leaves room to add 1 to all ids, which is done if they begin at 0. */
 #define ID_MAX         (INT32_MAX - 1)
@@ -102,6 +104,8 @@ static int parse_line(struct reading *r, char *line)
 	uint16_t port;
 
 	line[strcspn(line, "#")] = '\0';
+	if (slips_name_lookalike(line) != NULL)
+		return report(r, "the line contains %s. Type it again", slips_name_lookalike(line));
 	for (char *w = strtok_r(line, blanks, &rest); w != NULL;
 	     w = strtok_r(NULL, blanks, &rest)) {
 		if (n == 3)
@@ -344,7 +348,8 @@ int foreign_config_convert(const char *path, struct buf *toml, size_t *n_nodes, 
 	struct reading *r = mem_zalloc(sizeof(*r));
 	char *text = mem_alloc(FILE_BYTES_MAX + 2);
 	int rc = read_text(path, text, err);
-	char first = text[strspn(text, " \t\r\n")];
+	char *start = text + (text_has_prefix(text, BOM) ? strlen(BOM) : 0);
+	char first = start[strspn(start, " \t\r\n")];
 
 	/* The defaults for settings that are missing from the file. Every release must convert the same input to the
 	 * same settings. So the timeouts are hard-coded here, and not taken from the node's defaults, which may
@@ -357,7 +362,7 @@ int foreign_config_convert(const char *path, struct buf *toml, size_t *n_nodes, 
 	r->path = path;
 	r->err = err;
 	if (rc == 0)
-		rc = first == '{' || first == '[' ? parse_json(r, text) : parse_lines(r, text);
+		rc = first == '{' || first == '[' ? parse_json(r, start) : parse_lines(r, start);
 	set_place(r, "nodes");
 	if (rc == 0 && r->cfg.n_nodes == 0)
 		rc = report(r, "none found. Each node needs a line such as: 1 127.0.0.1 7001");

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../base/sentence.h"
 #include "../../datadir/paths.h"
+#include "../../datadir/placement.h"
 #include "../../datadir/restore.h"
 #include "../core/backup_options.h"
 #include "../core/offer.h"
@@ -42,6 +43,8 @@ static int parse_options(const struct ctl *ctl, struct restoring *r, struct rfs_
 	    !datadir_of_node(r->dir, sizeof(r->dir), r->config.data_directory, r->node->id))
 		return rfs_err_set(err, -ENAMETOOLONG,
 		                   "the path of the data directory is too long");
+	if (dir == NULL && datadir_settle_placement(&r->config, r->node->id, err) != 0)
+		return err->code;
 	if (dir != NULL && config_absolute(dir, r->dir, err) != 0)
 		return err->code;
 	for (size_t n = strlen(r->dir); n > 0 && r->dir[n - 1] == '/'; n--)

@@ -270,8 +270,9 @@ static int parse_duration_option(struct ctl *ctl, struct bench *b)
 	const char *text = ctl_args_option(&ctl->args, OPT_SECONDS);
 	uint64_t seconds;
 
-	/* Earlier releases accept an amount such as "1K". */
-	if (text == NULL || !text_to_amount(text, &seconds) || seconds > SECONDS_MAX)
+	/* Earlier releases accept an amount such as "1K". The unit m means minutes here. */
+	if (text == NULL || strchr(text, 'K') == NULL || !text_to_amount(text, &seconds) ||
+	    seconds > SECONDS_MAX)
 		return ctl_take_number(ctl, OPT_SECONDS, &b->duration_ms);
 	b->duration_ms = seconds * 1000;
 	return CTL_DONE;

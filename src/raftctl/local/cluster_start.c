@@ -3,8 +3,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../config/data_warning.h"
 #include "../../datadir/founder_ids.h"
 #include "../../datadir/paths.h"
+#include "../../datadir/placement.h"
 #include "../../process/process.h"
 #include "../core/offer.h"
 #include "../core/output.h"
@@ -205,6 +207,19 @@ static int select_nodes(struct start *s, bool named)
 	                            "cluster file %s lists no node of this machine", s->c->file);
 }
 
+/* Check all nodes before anything is created. A later error would also end up in the supervisor's log. */
+static int settle_placements(const struct start *s)
+{
+	struct rfs_err err = {0};
+
+	if (config_data_directory_has_warning(&s->c->cfg, &err))
+		ctl_warn(s->c->ctl, "warning: %s", err.msg);
+	for (size_t i = 0; i < s->choice.n; i++)
+		if (datadir_settle_placement(&s->c->cfg, s->choice.nodes[i]->id, &err) != 0)
+			return ctl_error(s->c->ctl, CTL_USAGE, "%s", err.msg);
+	return CTL_DONE;
+}
+
 /* ---- the command ---- */
 
 /* Start the supervisor: another raftctl, which runs the nodes and restarts them after a crash. */
@@ -283,6 +298,8 @@ int local_start(const struct local_cluster *c)
 		                 "Without -d, it would run until Ctrl-C");
 	if (local_choose(c, nodes != NULL ? nodes : "all", &s.choice, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	if (settle_placements(&s) != CTL_DONE)
+		return CTL_USAGE;
 	/* With --to-logs, the `raftctl cluster start` that started this process holds the lock. */
 	if (!ctl_has_option(ctl, OPT_TO_LOGS) && local_take_turn(c, &lock, &err) != 0)
 		return ctl_error(ctl, CTL_NO, "%s", err.msg);

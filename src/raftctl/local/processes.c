@@ -15,6 +15,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
+#include "../../datadir/placement.h"
 #include "../../process/process.h"
 
 #define POLL_MS       20u
@@ -147,9 +148,13 @@ int local_spawn_node(const struct local_cluster *c, raft_id id, int output, pid_
 	/* raftd does not need --data-dir, but local_find_node() reads it from the process. */
 	char *argv[] = {raftd, "--cluster", (char *)c->file, "--id", number, "--data-dir",
 	                data,  NULL};
-	int log = output >= 0 ? output : local_open_log(c, "raftd", id, err), rc;
 	struct rfs_err unwritten = {0};
+	int log, rc;
 
+	/* raftd leaves this to its caller if it gets --data-dir. */
+	if (datadir_settle_placement(&c->cfg, id, err) != 0)
+		return err->code;
+	log = output >= 0 ? output : local_open_log(c, "raftd", id, err);
 	if (log < 0)
 		return log;
 	process_find_program("raftd", raftd);

@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../config/slips.h"
 #include "../../sync/board.h"
 #include "../keys/calls/take_key.h"
 
@@ -36,16 +37,19 @@ static const char *text_of(const struct taking *t, enum option_id id)
 static void refuse_value(struct taking *t, enum option_id id, const char *why)
 {
 	const struct setting *s = settings_file_find(t->file, id);
-	const char *value = value_of(t, id);
+	const char *value = value_of(t, id), *lookalike = slips_name_lookalike(value);
+	char hint[64] = "";
 
 	if (t->status != CTL_DONE)
 		return;
+	if (lookalike != NULL)
+		(void)snprintf(hint, sizeof(hint), ". The value contains %s", lookalike);
 	if (s != NULL && !ctl_has_option(t->ctl, id))
-		t->status = ctl_error(t->ctl, CTL_USAGE, "%s, line %u: %s = %s: %s", t->file->path,
-		                      s->line, option_name(id), value, why);
+		t->status = ctl_error(t->ctl, CTL_USAGE, "%s, line %u: %s = %s: %s%s",
+		                      t->file->path, s->line, option_name(id), value, why, hint);
 	else
-		t->status = ctl_error(t->ctl, CTL_USAGE, "sync: --%s%s%s: %s", option_name(id),
-		                      text_of(t, id) != NULL ? " " : "", value, why);
+		t->status = ctl_error(t->ctl, CTL_USAGE, "sync: --%s%s%s: %s%s", option_name(id),
+		                      text_of(t, id) != NULL ? " " : "", value, why, hint);
 }
 
 /* Returns the value of a numeric option or setting, or `n` if it is absent or invalid. */

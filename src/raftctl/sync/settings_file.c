@@ -9,6 +9,7 @@
 #include "../../base/files.h"
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
+#include "../../config/slips.h"
 #include "../core/suggest.h"
 #include "settings_path.h"
 
@@ -170,6 +171,9 @@ static int parse_line(struct settings_file *f, const struct ctl_option *names, c
 	o = find_name(names, name);
 	if (o == NULL && matches("+([a-z-])", name))
 		return refuse_name(names, name, err);
+	if (o == NULL && slips_name_lookalike(name) != NULL)
+		return rfs_err_set(err, RFS_ECONFIG, "the line contains %s. Type it again",
+		                   slips_name_lookalike(name));
 	if (o == NULL || (value == NULL && o->type != VALUE_NONE))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "write each setting on one line, as NAME = VALUE");

@@ -15,6 +15,11 @@ def test_each_workload_reports_what_it_did_and_removes_its_keys(env):
         equal(cluster.ctl("ls").stdout, b"", "the keys afterwards")
 
 
+def test_m_in_seconds_means_minutes_and_not_a_size(env):
+    with env.cluster(n=1) as cluster:  # as a size, 0.005m would be 5242 seconds
+        check(json.loads(cluster.ctl("bench", "get", "--seconds", "0.005m", "--keys", 3, "--json").stdout)["ops"] > 0, "no reads")
+
+
 def test_it_shows_progress_and_fails_when_the_cluster_dies(env):
     with env.cluster(n=1) as cluster:
         argv = [program("raftctl"), "--cluster", cluster.toml, "--timeout", 2, "bench", "put", "--seconds", 5, "--concurrency", 1, "--keys", 1]

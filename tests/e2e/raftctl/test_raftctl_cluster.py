@@ -157,6 +157,8 @@ def test_a_changed_file_is_noticed_at_the_next_start(env):
     own.ctl(*start)
     text, pids = own.toml.read_text(), [own.pid(id) for id in own.ids]
     equal(own.ctl(*start).count("already runs"), 3, "nodes left alone by a start without a change")
+    own.toml.write_text(text.replace("heartbeat_interval_ms = 50", 'heartbeat_interval_ms = "0.05s"'))
+    equal(own.ctl(*start).count("already runs"), 3, "nodes left alone after a value got a unit")
     own.toml.write_text(text.replace("heartbeat_interval_ms = 50", "heartbeat_interval_ms = 40"))
     said = own.ctl(*start)
     equal(said.count("raft.heartbeat_interval_ms = 40"), 3, f"nodes restarted for a new heartbeat: {said}")

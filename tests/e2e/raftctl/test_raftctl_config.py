@@ -11,6 +11,7 @@ WRONG = [
     ("1 h 1\n2 h\n", "line 2"),
     ("1 h 1\n1 h 2\n", "line 2: the id 1"),
     ("1 h 1\n2 H 1\n", "already used by node 1"),
+    ("1\u00a0h 1\n", "line 1: the line contains a no-break space"),
     ("x h 1\n", "line 1: the id"),
     ("0 h 1\n2147483647 h 2\n", "line 2: the id"),
     ("1 h 70000\n", "line 1: the port"),
@@ -71,7 +72,7 @@ def test_lines_of_id_host_and_port_are_imported(env):
     equal((facts["cluster"], facts["data_directory"]), ("imported", str(env.dir / "data")), "name and data directory")
     check("one higher" in toml, f"no comment says that the ids were raised: {toml}")
     check("{ min = 150, max = 300 }\nheartbeat_interval_ms = 50\n" in toml, f"the default timeouts: {toml}")
-    facts, _ = imported(env, "7 10.0.0.1:1\r\n9 [::1]:2\r\n", name="a name\nof two lines")
+    facts, _ = imported(env, "\ufeff7 10.0.0.1:1\r\n9 [::1]:2\r\n", name="a name\nof two lines")
     equal(nodes_of(facts), [(7, "10.0.0.1:1"), (9, "[::1]:2")], "nodes with HOST:PORT")
 
 

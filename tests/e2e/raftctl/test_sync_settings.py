@@ -17,6 +17,7 @@ def test_settings_as_people_write_them(env):
         equal(cluster.ctl("sync", "--settings", file, alone="bare").stdout, b"a # b app\n", "the output")
         equal(files_in(env.dir / "my site"), {"conf": "good"}, "the files")
         for line, message in (("helth = x", "health"), ("key = b", "already set on line 1"), ("exec: x", "NAME = VALUE"),
+                              ("quiet\u2013time = 1", "an en dash"), ("quiet-time = 5\u00a0s", "a no-break space"),
                               ("at-a-time = 0", "from 1 to 500"), ("force = maybe", "yes or no"), ("name = 'a", "quotes"),
                               ("owner = no-such", "no such user"), ("health-for = soon", "duration")):
             file.write_text(f"key = app\r\ndir = x\r\n{line}\n")
