@@ -251,6 +251,8 @@ void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_m
 	(void)json_object_set_new(o, "members", members(n, st));
 	if (overview_want(&w->overview, n))
 		(void)json_object_set_new(o, "overview", overview_json(&w->overview));
+	if (!st->is_witness)
+		(void)json_object_set_new(o, "rollouts", rollouts_to_json(w->rollouts));
 	history_each(&w->history, since_s, add_sample, history);
 	(void)json_object_set_new(o, "history", history);
 	events_each(events_after_ms, add_event, events);

@@ -1,9 +1,9 @@
-/* The metrics about the rollouts of `raftctl sync` (sync/summary.h). They are only counts, because the metrics must not
- * reveal keys or host names.
+/* The rollouts of `raftctl sync` (sync/summary.h), for the metrics and the status page. Neither needs a password, so they
+ * get only states and numbers: no keys, no messages, and no names. The hosts of nodes appear with their node ids.
  *
- * A request for the metrics starts a scan of this node's store. The scan runs in a fiber, in short time slices. If the
- * scan needs more than one slice, the request gets the counts of the previous scan. If no recent scan has finished, the
- * metric raftfs_sync_unreadable is 1. */
+ * A request starts a scan of this node's store. The scan runs in a fiber, in short time slices. If the scan needs more
+ * than one slice, the request gets the result of the previous scan. If no recent scan has finished, the
+ * metric raftfs_sync_unreadable is 1, and the page gets nothing. */
 #include <stdlib.h>
 #include "../base/clock.h"
 #include "../base/fiber.h"
@@ -11,6 +11,7 @@
 #include "../metrics/expo.h"
 #include "../sync/removed.h"
 #include "../tls/managed.h"
+#include "rollout_list.h"
 #include "web.h"
 
 #define SLICE_MS    2u
@@ -32,6 +33,7 @@ struct rollouts {
 	bool is_counting, is_stopping;
 	uint64_t slice_end_ms, next_count_ms;
 	struct rollout_counts counts;
+	struct rollout_list list;
 	bool has_recent_counts;
 };
 
@@ -64,17 +66,21 @@ static const struct cert_name *get_certificate(void *node)
 }
 
 static void count_summary(struct rollouts *r, const struct sync_summary *s,
-                          struct rollout_counts *counts)
+                          struct rollout_counts *counts, struct rollout_list *list)
 {
+	struct rollout_row row = rollout_row_begin(s);
+
 	counts->running += s->state == SYNC_STATE_RUNNING;
 	counts->rejected += s->state == SYNC_STATE_REJECTED;
 	counts->blocked += s->is_blocked;
 	counts->unreadable += sync_summary_is_unread(s);
 	for (size_t i = 0; i < s->board.n && !r->is_stopping; i++) {
-		counts->behind += sync_host_is_behind(s, s->board.hosts[i]);
-		counts->unhealthy += sync_host_is_unhealthy(s->board.hosts[i]);
+		rollout_row_add_host(&row, s, s->board.hosts[i], tls_managed_roster(r->node->tls));
 		pause_if_due(r);
 	}
+	counts->behind += row.n_behind;
+	counts->unhealthy += row.n_unhealthy;
+	rollout_list_add(list, &row);
 }
 
 static void count_rollouts(void *rollouts)
@@ -83,6 +89,7 @@ static void count_rollouts(void *rollouts)
 	struct sync_summaries all = {0};
 	int rc = sync_find_boards(&r->store, NULL, "", &all);
 	struct rollout_counts counts = {.directories = all.n, .unreadable = rc != 0};
+	struct rollout_list *list = mem_zalloc(sizeof(*list));
 	const struct roster *roster =
 	        tls_managed_roster(r->node->tls); /* a fiber_pause() invalidates `roster` */
 
@@ -90,14 +97,17 @@ static void count_rollouts(void *rollouts)
 		sync_summaries_set_certs(&all, roster);
 	for (size_t i = 0; rc != RFS_ESHUTDOWN && i < all.n; i++) {
 		rc = sync_summary_read(&r->store, &all.at[i], (int64_t)clock_real_ns());
-		count_summary(r, &all.at[i], &counts);
+		count_summary(r, &all.at[i], &counts, list);
 		sync_summary_clear(&all.at[i]);
 	}
 	sync_summaries_free(&all);
 	cluster_drop_replies(&r->store);
 	r->has_recent_counts = rc != RFS_ESHUTDOWN;
-	if (r->has_recent_counts)
+	if (r->has_recent_counts) {
 		r->counts = counts;
+		r->list = *list;
+	}
+	free(list);
 }
 
 static void run_slice(uv_timer_t *timer)
@@ -129,15 +139,37 @@ struct rollouts *rollouts_new(struct node *n)
 	return r;
 }
 
-void rollouts_put_metrics(struct rollouts *r, struct buf *out)
+/* Start a scan if one is due. Returns false if this node's data may be old. */
+static bool refresh_counts(struct rollouts *r)
 {
 	if (!may_read_store(r))
-		return;
+		return false;
 	if (!r->is_counting && clock_mono_ms() >= r->next_count_ms) {
 		r->has_recent_counts &= clock_mono_ms() - r->next_count_ms < OUTDATED_MS;
 		r->next_count_ms = clock_mono_ms();
 		run_slice(&r->timer);
 	}
+	return true;
+}
+
+json_t *rollouts_to_json(struct rollouts *r)
+{
+	const struct rollout_counts *c = &r->counts;
+
+	if (!refresh_counts(r) || !r->has_recent_counts)
+		return json_null();
+	return json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "directories",
+	                 (json_int_t)c->directories, "running", (json_int_t)c->running, "rejected",
+	                 (json_int_t)c->rejected, "blocked", (json_int_t)c->blocked,
+	                 "hosts_unhealthy", (json_int_t)c->unhealthy, "hosts_behind",
+	                 (json_int_t)c->behind, "unreadable", (json_int_t)c->unreadable, "list",
+	                 rollout_list_to_json(&r->list));
+}
+
+void rollouts_put_metrics(struct rollouts *r, struct buf *out)
+{
+	if (!refresh_counts(r))
+		return;
 	expo_gauge(out, "raftfs_sync_rejected",
 	           "Synced directories whose newest version was rejected.", r->counts.rejected);
 	expo_gauge(out, "raftfs_sync_hosts_behind",

@@ -48,6 +48,9 @@ void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_m
 struct rollouts *rollouts_new(struct node *n);
 /* Appends nothing while the node is not ready, because its data may then be old. Not for a witness. */
 void rollouts_put_metrics(struct rollouts *r, struct buf *out);
+/* The same counts for the status page, and a list of the rollouts. Returns JSON's null while the node is not ready,
+ * or has no recent scan. The caller frees the result. Not for a witness. */
+json_t *rollouts_to_json(struct rollouts *r);
 void rollouts_stop(struct rollouts *r); /* also frees it */
 
 /* Keep surveying for a while. Returns false until the first survey has finished. */

@@ -20,6 +20,21 @@ void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
 	buf_free(text);
 }
 
+/* Add the latest warning to v->problems. `node` is the node that it concerns, or 0. */
+static void classify_warning(struct verdict *v, const char *kind, raft_id node)
+{
+	json_t *text = json_array_get(v->warnings, json_array_size(v->warnings) - 1);
+
+	(void)json_array_append_new(v->problems, json_pack("{s:s, s:I, s:O}", "kind", kind, "node",
+	                                                   (json_int_t)node, "text", text));
+}
+
+static void add_fault(struct verdict *v, const char *kind, raft_id node, struct buf *text)
+{
+	verdict_add_warning(v, text, true);
+	classify_warning(v, kind, node);
+}
+
 static void judge_member(struct verdict *v, const struct survey *s, const struct wire_member *m)
 {
 	const char *fault = warnings_of_node(s, m->id);
@@ -47,7 +62,7 @@ static void judge_disk(struct verdict *v, const struct survey *s, const struct s
 	if (status_keeps_damaged_store(&n->status)) {
 		status_put_node(&text, s, n->at.id);
 		buf_printf(&text, " has replaced its damaged store");
-		verdict_add_warning(v, &text, true);
+		add_fault(v, "replaced store", n->at.id, &text);
 	}
 	if (n->status.is_disk_slow && !n->status.disk_hangs) {
 		status_put_node(&text, s, n->at.id);
@@ -55,7 +70,7 @@ static void judge_disk(struct verdict *v, const struct survey *s, const struct s
 		           n->status.lacks_cpu ? "gets too little processor time"
 		                               : "has a slow disk",
 		           (double)n->status.sync_us / 1000);
-		verdict_add_warning(v, &text, true);
+		add_fault(v, n->status.lacks_cpu ? "lacks cpu" : "slow disk", n->at.id, &text);
 	}
 }
 
@@ -70,7 +85,7 @@ static void judge_clone(struct verdict *v, const struct survey *s, raft_id id)
 	status_put_node(&text, s, id);
 	buf_printf(&text, " is running on ");
 	text_put_escaped(&text, at, strlen(at));
-	verdict_add_warning(v, &text, true);
+	add_fault(v, "clone", id, &text);
 }
 
 /* Warn about nodes that are running, but are not members of the cluster. That can happen if a node joins, and most
@@ -85,10 +100,11 @@ static void judge_former_members(struct verdict *v, const struct survey *s)
 			continue;
 		if (view_health_of(s, n->at.id) == NODE_DIVERGED) {
 			judge_member(v, s, &(struct wire_member){.id = n->at.id});
+			classify_warning(v, "diverged", n->at.id);
 		} else if (n->reachable && v->tolerance.has_quorum) {
 			status_put_node(&text, s, n->at.id);
 			buf_printf(&text, " is running, but is not a member of the cluster");
-			verdict_add_warning(v, &text, true);
+			add_fault(v, "not a member", n->at.id, &text);
 		}
 	}
 }
@@ -102,6 +118,7 @@ static void judge_links(struct verdict *v, const struct survey *s)
 	for (struct poor_link l = {0}; poor_links_next(&view, &l);) {
 		poor_link_describe(&l, &text);
 		verdict_add_warning(v, &text, l.report.is_present);
+		classify_warning(v, l.report.is_present ? "degraded link" : "recovered link", 0);
 	}
 }
 
@@ -133,30 +150,48 @@ static void judge_nodes(struct verdict *v, const struct survey *s)
 	judge_former_members(v, s);
 }
 
+/* Returns the kind of the warning of splits_put_warning(). */
+static const char *kind_of_split(const struct survey *s)
+{
+	const struct wire_split_status *split = splits_of_survey(s);
+
+	if (splits_find_copy(s) != NULL)
+		return "split brain";
+	for (size_t i = 0; i < split->n_items; i++)
+		if (split->items[i].serves)
+			return "split brain";
+	return splits_find_stopped(s) != NULL ? "moved" : "open split";
+}
+
 void verdict_begin(struct verdict *v, const struct survey *s)
 {
 	struct buf text = {0};
 
-	*v = (struct verdict){
-	        .survey = s, .tolerance = tolerance_of_survey(s), .warnings = json_array()};
+	*v = (struct verdict){.survey = s,
+	                      .tolerance = tolerance_of_survey(s),
+	                      .warnings = json_array(),
+	                      .problems = json_array()};
 	v->needs_doctor = !v->tolerance.takes_writes;
 	judge_nodes(v, s);
 	v->n_node_warnings = json_array_size(v->warnings);
 	judge_links(v, s);
-	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++)
-		if ((*put)(s, &text))
-			verdict_add_warning(v, &text, true);
+	for (const struct cluster_warning *w = warnings_of_cluster; w->put != NULL; w++)
+		if (w->put(s, &text))
+			add_fault(v, w->kind, 0, &text);
 	if (splits_put_warning(s, &text))
-		verdict_add_warning(v, &text, true);
+		add_fault(v, kind_of_split(s), 0, &text);
 	if (splits_warn_of_awaited(s, &text))
-		verdict_add_warning(v, &text, true);
-	if (verdict_has_two_voters(s))
+		add_fault(v, "left out", 0, &text);
+	if (verdict_has_two_voters(s)) {
 		(void)json_array_append_new(v->warnings, json_string(warnings_of_two_voters(s, 0)));
+		classify_warning(v, "two voters", 0);
+	}
 }
 
 void verdict_end(struct verdict *v)
 {
 	json_decref(v->warnings);
+	json_decref(v->problems);
 }
 
 /* ---- as text ---- */
@@ -253,6 +288,7 @@ void verdict_put_facts(const struct verdict *v, const struct fact_output *out)
 	        {fact_text(level_of_verdict(v)), .overview = "level"},
 	        {fact_list(v->warnings), .ctl = "warnings"},
 	        {fact_list(of_cluster), .overview = "warnings"},
+	        {fact_list(v->problems), .overview = "problems"},
 	        {fact_flag(t->is_partial), .ctl = "partial_view", .overview = "partial_view",
 	         .metric = "raftfs_partial_view",
 	         .help = "1 while this node has contact with too few other nodes to assess the "

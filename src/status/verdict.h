@@ -12,6 +12,9 @@ struct verdict {
 	struct tolerance tolerance;
 	json_t *warnings;       /* an array of sentences */
 	size_t n_node_warnings; /* the first this many warnings are about individual nodes */
+	/* The same warnings with their kinds, for the status page: objects with `kind`, `node` and `text`. Omits the
+	 * warnings about a member's health, which the page gets with that member, and those of verdict_add_warning(). */
+	json_t *problems;
 	bool needs_doctor;
 };
 

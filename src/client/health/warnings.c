@@ -197,6 +197,8 @@ bool warnings_put_witness(const struct survey *s, struct buf *out)
 	return true;
 }
 
-warning_fn *const warnings_of_cluster[] = {warnings_put_links,   put_missing_route,
-                                           warnings_put_witness, standbys_put_late,
-                                           standbys_put_unfit,   NULL};
+const struct cluster_warning warnings_of_cluster[] = {
+        {"broken link", warnings_put_links},    {"no route", put_missing_route},
+        {"fewer copies", warnings_put_witness}, {"late standby", standbys_put_late},
+        {"unfit standby", standbys_put_unfit},  {0},
+};

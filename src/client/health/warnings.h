@@ -21,7 +21,12 @@ bool warnings_put_links(const struct survey *s, struct buf *out);
  * Also warn if no leader can be elected, because only the witness knows of the newest entries. */
 bool warnings_put_witness(const struct survey *s, struct buf *out);
 
-/* All warnings that concern the whole cluster and not a single node. NULL ends the list. */
-extern warning_fn *const warnings_of_cluster[];
+struct cluster_warning {
+	const char *kind; /* by which the status page chooses its headline */
+	warning_fn *put;
+};
+
+/* All warnings that concern the whole cluster and not a single node. An entry of zeros ends the list. */
+extern const struct cluster_warning warnings_of_cluster[];
 
 #endif

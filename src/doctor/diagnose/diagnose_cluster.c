@@ -520,8 +520,8 @@ static void describe_quorum(const struct diagnosis *d, const struct tolerance *t
 		if (view_awaits_recovered_node(&n->report))
 			buf_printf(text, "; node %llu is waiting for the node that was recovered",
 			           ull(n->id));
-	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++) {
-		if ((*put)(d->survey, &note))
+	for (const struct cluster_warning *w = warnings_of_cluster; w->put != NULL; w++) {
+		if (w->put(d->survey, &note))
 			buf_printf(text, "; %s", (const char *)note.data);
 		buf_free(&note);
 	}

@@ -1,5 +1,5 @@
 // Usage: node page_without_browser.js ORIGIN [PATH]
-// Runs the script of a node's status page without drawing, and prints the verdict and the tile of the rollouts as JSON.
+// Runs the script of a node's status page without drawing, and prints the verdict with its headline, and the tile of the rollouts as JSON.
 // Requests for PATH fail.
 "use strict";
 const vm = require("vm");
@@ -9,7 +9,8 @@ const HOOKS = `
 draw = () => {
 	const c = combine();
 	if (!c || c.outdated) return;
-	drawVerdict = (level, headline, verdict, advice) => level && finish({ level, advice: advice.join(" "), tile: rolloutTile(c) });
+	drawVerdict = (level, headline, verdict, advice) => level &&
+		finish({ level, advice: [headline, ...advice.map(a => a.text)].join(" "), tile: rolloutTile(c) });
 	drawState(c);
 };`;
 

@@ -56,5 +56,8 @@ class StatusPage(Browser):
     def wait_figure(self, name, pattern):
         wait_for(lambda: re.fullmatch(pattern, self.figure(name)), 30, f"{name} to show {pattern}", every=0.1)
 
+    def wait_headline(self, level, headline):
+        self.wait_texts(f"#verdict.{level} #headline", headline)
+
     def wait_advice(self, words):
         wait_for(lambda: words in self.texts("#advice")[0], 30, f"the advice to say: {words}", every=0.1)

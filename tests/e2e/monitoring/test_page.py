@@ -161,9 +161,13 @@ def test_the_page_of_a_follower_in_a_browser(env):
             picture(page, "follower")
         c.kill()
         page.wait_texts("#hosts td.state", "leader", "follower", "down")
-        page.wait_advice("gamma is down")
+        page.wait_headline("warn", "gamma is down")
+        check(page.value("document.title").endswith(" · gamma is down"), "the title does not name the problem")
+        page.wait_advice("Run raftctl doctor on gamma")
         page.wait_advice("1 mount is lost")
         page.wait_figure("mounts", "2 of 3working")
+        if PICTURES:
+            picture(page, "node-down")
         a.kill()
         page.wait_texts("#verdict.bad > #headline, #leader", "The cluster does not accept writes", "no leader")
         basis = "no quorum, as far as this host can see: 1 of 3 voters works, but a quorum needs 2. This rests on the member list"
@@ -180,7 +184,7 @@ def test_the_page_of_a_follower_in_a_browser(env):
 
 @limit(180)
 def test_the_pages_of_two_servers_and_a_witness_in_a_browser(env):
-    one_copy = "new writes are only on the disk of node 1"
+    one_copy = "New writes are only on the disk of node 1"
     with StatusPage(env.dir) as page, ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b = cluster.grow(*NAMES[:2])
         witness = add_witness(cluster, a, NAMES[2])
@@ -199,7 +203,7 @@ def test_the_pages_of_two_servers_and_a_witness_in_a_browser(env):
         page.open(a)
         page.wait_texts("#hosts td.state", "leader", "down", "witness")
         page.wait_advice(one_copy)
-        page.wait_texts("#verdict.warn #headline, #witness", "The cluster is working")
+        page.wait_texts("#verdict.warn #headline, #witness", "beta is down")
         if PICTURES:
             picture(page, "one-copy")
         b.start()

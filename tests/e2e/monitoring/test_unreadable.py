@@ -1,12 +1,13 @@
 """`status`, `doctor` and the metrics warn about any state that they cannot read."""
 
 import contextlib
+import json
 import socket
 import struct
 import tarfile
 import threading
 
-from harness import equal, limit, text_of
+from harness import equal, limit, text_of, wait_for
 from managed import ManagedCluster
 from metrics import get, samples
 from rawpeer import REQUEST, frame
@@ -20,6 +21,10 @@ def check_warned(w, text):
     contains(w.warnings("--timeout", "20"), text)
     contains(w.findings(), text)
     w.wait_metrics(unreadable=1)
+
+
+def rollouts_of_page(w):
+    return json.loads(get(w.port, "/api/status")[2])["rollouts"]
 
 
 def import_empty(w, names, kind):
@@ -53,6 +58,9 @@ def test_too_many_directories(env):
 def test_too_many_reports(env):
     with watched_cluster(env) as w:
         import_empty(w, (f"{i}.report" for i in range(8195)), tarfile.REGTYPE)
+        equal(rollouts_of_page(w), None, "the page's rollouts before the first scan has finished")
+        shown = wait_for(lambda: rollouts_of_page(w), 60, "the first scan", 0.2)
+        equal((shown["unreadable"], shown["list"][0]["state"]), (1, "unreadable"), "the page's rollouts")
         check_warned(w, "app: skipped the status reports of 3 hosts")
         contains(w.ctl("rollout").stderr, "skipped the status reports of 3 hosts")
 
