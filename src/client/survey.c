@@ -89,18 +89,6 @@ const char *survey_name_of(const struct survey *s, raft_id id)
 	return own != NULL ? own->status.hostname : "";
 }
 
-int64_t survey_clock_offset_ms(const struct survey_node *n)
-{
-	uint64_t date_ms = n->status.date_ms;
-
-	/* The node has read its clock at some moment between the request and the answer. */
-	if (date_ms == 0 || date_ms > INT64_MAX)
-		return 0;
-	if (date_ms < n->asked_date_ms)
-		return -(int64_t)(n->asked_date_ms - date_ms);
-	return date_ms > n->answered_date_ms ? (int64_t)(date_ms - n->answered_date_ms) : 0;
-}
-
 enum survey_sign survey_sign_of(const struct survey_node *n)
 {
 	const int code = n->err.code;

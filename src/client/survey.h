@@ -81,10 +81,6 @@ void survey_get_leader(const struct survey *s, struct survey_leader *leader);
 /* Returns the answer of node `id`; NULL: this node has not answered. */
 const struct survey_node *survey_answer_of(const struct survey *s, raft_id id);
 
-/* By at least how much the clock of a node that has answered is ahead of the clock of this host;
- * negative: behind. A slow answer brings the result closer to 0, never further from it. */
-int64_t survey_clock_offset_ms(const struct survey_node *n);
-
 /* What this host has seen of a node. */
 enum survey_sign {
 	SIGN_ANSWERS,

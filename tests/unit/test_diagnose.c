@@ -500,6 +500,99 @@ START_TEST(test_an_old_protocol_is_blamed_on_the_release_the_setting_or_an_absen
 }
 END_TEST
 
+#define NOON_MS (12 * 3600 * 1000)
+
+/* Set the reply of a node whose clock is `offset_ms` ahead. The request takes `there_ms`, and the reply `back_ms`. */
+static void set_clock(raft_id id, int offset_ms, int there_ms, int back_ms)
+{
+	struct survey_node *n = &survey.nodes[id - 1];
+
+	n->asked_date_ms = NOON_MS;
+	n->status.date_ms = (uint64_t)(NOON_MS + there_ms + offset_ms);
+	n->answered_date_ms = (uint64_t)(NOON_MS + there_ms + back_ms);
+}
+
+static void expect_findings(size_t n_problems, size_t n_warnings, const char *words)
+{
+	run();
+	ASSERT(report.n_problems == n_problems && report.n_warnings == n_warnings);
+	ck_assert_msg(says(words), "%s is not in:\n%.2500s", words, (const char *)text.data);
+}
+
+START_TEST(test_a_clock_offset_is_shown_then_a_warning_then_a_problem)
+{
+	set_clock(1, 0, 0, 0);
+	set_clock(2, 21, 0, 0);
+	expect_findings(
+	        0, 0,
+	        "all responding nodes: node 1 is within 1 ms; node 2, the leader, is 20 to 22 ms "
+	        "ahead; node 3 has not sent its time");
+	set_clock(2, 50, 1, 1);
+	expect_findings(0, 1, "node 2, the leader, is 48 to 52 ms ahead");
+	ASSERT(says("file times do not match"));
+	ASSERT(explains("timedatectl set-ntp true", "on this host, then on host2"));
+	set_clock(2, -2000, 0, 0);
+	expect_findings(0, 1, "node 2, the leader, is 1999 to 2001 ms behind");
+	set_clock(2, -2002, 0, 0);
+	expect_findings(1, 0, "this host is 2 s ahead of that of node 2");
+	set_clock(3, 50, 0, 0);
+	expect_findings(1, 1, "after a change of leader");
+}
+END_TEST
+
+START_TEST(test_only_a_node_that_can_lead_skews_file_times)
+{
+	static const char harmless[] = "no clock offset affects file times";
+
+	set_clock(3, 500, 0, 0);
+	expect_findings(0, 1, "node 3 is 499 to 501 ms ahead");
+	f->host.is_witness = true;
+	run();
+	ASSERT(says(harmless));
+	f->host.is_witness = false;
+	for (size_t i = 0; i < NODES; i++)
+		survey.nodes[i].status.members[2].learner = true;
+	run();
+	ASSERT(says(harmless));
+	for (size_t i = 0; i < NODES; i++)
+		survey.nodes[i].status.members[2].promote = true;
+	run();
+	ASSERT(says("after a change of leader"));
+	for (size_t i = 0; i < NODES; i++)
+		survey.nodes[i].status.members[2].is_witness = true;
+	run();
+	ASSERT(says(harmless));
+}
+END_TEST
+
+START_TEST(test_slow_replies_and_impossible_dates_cause_no_clock_warning)
+{
+	set_clock(1, 0, 3000, 0);
+	set_clock(2, 0, 0, 3000);
+	set_clock(3, 0, 0, -3000); /* this host's clock was set back before the reply came */
+	expect_findings(
+	        0, 0,
+	        "node 1 is within 3001 ms; node 2, the leader, is within 3001 ms; node 3 has not");
+	set_clock(3, 0, 0, 0);
+	survey.nodes[2].status.date_ms = UINT64_MAX;
+	run();
+	ASSERT(says("node 3 has not sent its time"));
+}
+END_TEST
+
+START_TEST(test_several_replies_narrow_a_clock_offset_until_a_clock_is_set)
+{
+	set_clock(2, 50, 300, 1);
+	clock_offset_add_reply(&f->clocks[1], &survey.nodes[1]);
+	set_clock(2, 50, 1, 300);
+	clock_offset_add_reply(&f->clocks[1], &survey.nodes[1]);
+	expect_findings(0, 1, "is 48 to 52 ms ahead");
+	set_clock(2, 0, 2, 2);
+	clock_offset_add_reply(&f->clocks[1], &survey.nodes[1]);
+	expect_findings(0, 0, "node 2, the leader, is within 3 ms");
+}
+END_TEST
+
 START_TEST(test_an_overdue_backup_is_a_problem_unless_another_host_has_one)
 {
 	survey.nodes[0].status.date_ms = survey.nodes[0].asked_date_ms =
@@ -978,6 +1071,10 @@ int main(void)
 	tcase_add_test(tc, test_only_whole_lines_of_the_status_of_a_mount_count);
 	tcase_add_test(tc,
 	               test_an_old_protocol_is_blamed_on_the_release_the_setting_or_an_absent_node);
+	tcase_add_test(tc, test_a_clock_offset_is_shown_then_a_warning_then_a_problem);
+	tcase_add_test(tc, test_only_a_node_that_can_lead_skews_file_times);
+	tcase_add_test(tc, test_slow_replies_and_impossible_dates_cause_no_clock_warning);
+	tcase_add_test(tc, test_several_replies_narrow_a_clock_offset_until_a_clock_is_set);
 	tcase_add_test(tc, test_an_overdue_backup_is_a_problem_unless_another_host_has_one);
 	tcase_add_test(tc, test_an_old_copy_is_a_problem_unless_another_host_has_one);
 	tcase_add_test(tc, test_a_node_that_is_behind_is_a_problem_unless_it_advances);

@@ -64,8 +64,8 @@ void diagnose_ports(struct diagnosis *d);     /* diagnose_cluster.c */
 void diagnose_quorum(struct diagnosis *d);    /* diagnose_cluster.c */
 void diagnose_progress(struct diagnosis *d);  /* diagnose_progress.c */
 void diagnose_backups(struct diagnosis *d);   /* diagnose_backups.c */
-void diagnose_clock(struct diagnosis *d);     /* diagnose_compare.c */
-void diagnose_versions(struct diagnosis *d);  /* diagnose_compare.c */
+void diagnose_clock(struct diagnosis *d);     /* diagnose_clock.c */
+void diagnose_versions(struct diagnosis *d);  /* diagnose_versions.c */
 void diagnose_rights(struct diagnosis *d);    /* diagnose_rights.c */
 
 /* ---- diagnose_addresses.c: helpers for the other checks ---- */

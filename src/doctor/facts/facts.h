@@ -15,6 +15,7 @@
 #include "../../host/state/host_origin.h"
 #include "../../host/programs/host_runner.h"
 #include "../../host/state/old_data.h"
+#include "clock_offset.h"
 #include "mount_status.h"
 
 #define FACTS_PATH_MAX (CONFIG_PATH_MAX + 64)
@@ -234,6 +235,9 @@ struct facts {
 	struct rfs_err survey_err;
 	/* For each node of `survey`: the id of a different member that responds at the node's address, or 0. */
 	raft_id answers_instead[SURVEY_NODES_MAX];
+	/* For each node of `survey`: its clock offset from several replies. If an offset is not known, doctor uses the one
+	 * reply in `survey`. */
+	struct clock_offset clocks[SURVEY_NODES_MAX];
 	struct mount_list all_mounts; /* the mounts of all hosts, as the nodes report them */
 	struct progress_facts progress[WIRE_MEMBERS_MAX];
 	size_t n_progress;

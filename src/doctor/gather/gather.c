@@ -214,4 +214,6 @@ void gather_facts(struct facts *f, struct connection *connection,
 	f->now_s = time(NULL);
 	if (f->survey != NULL && !interrupts_pending())
 		gather_sync(f, connection);
+	if (f->survey != NULL)
+		gather_clocks(f, &connection->cluster, timeout_ms);
 }

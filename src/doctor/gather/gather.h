@@ -40,6 +40,11 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 void gather_wrong_addresses(struct facts *f, const struct config_tls_given *tls,
                             uint64_t timeout_ms);
 
+/* ---- gather_clocks.c ---- */
+
+/* Set f->clocks. Needs f->survey. */
+void gather_clocks(struct facts *f, struct cluster *c, uint64_t timeout_ms);
+
 /* ---- gather_split.c ---- */
 
 void gather_split(struct facts *f, const struct dialog *dialog, uint64_t timeout_ms);

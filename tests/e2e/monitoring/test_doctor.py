@@ -7,11 +7,14 @@ import shutil
 import signal
 from pathlib import Path
 
+from clusters import make_leader
 from disks import SmallDisk
+from distance import Distance
 from doctor import Doctor
 from harness import check, detach, equal, errno_of, limit, program, run, slow, text_of, wait_for
 from hosts import HostCluster
 from managed import ManagedCluster
+from wrong_dates import faked_date, set_offset, start_with_date
 
 NOBODY = 65534
 
@@ -139,6 +142,43 @@ def test_a_wrong_clock_a_slow_disk_and_another_version(env):
         other.write_bytes(Path(program("raftctl")).read_bytes().replace(version, b"9" + version[1:]))
         other.chmod(0o755)
         Doctor(env, cluster.toml, raftctl=other).finds("warning versions: node 1 is running .* -> systemctl restart raftd@1")
+
+
+@limit(120)
+def test_a_small_clock_offset_of_a_possible_leader_is_a_warning(env):
+    offset = env.dir / "offset"
+    with own_cluster(env, 3) as cluster:
+        doctor = Doctor(env, cluster.toml)
+        set_offset(offset, 0.05)
+        cluster.stop(3)
+        start_with_date(cluster, 3, offset)
+        cluster.wait_ready()
+        make_leader(cluster, 1)
+        doctor.finds(r"warning clock: file times after a change of leader .*: node 3 is (4\d|50) to 5\d ms ahead -> timedatectl set-ntp")
+        make_leader(cluster, 3)
+        doctor.finds(r"warning clock: file times do not match .*: node 3, the leader, is (4\d|50) to 5\d ms ahead")
+        set_offset(offset, -1.9)
+        doctor.finds(r"warning clock: .*: node 3.* is 1\d\d\d to 19\d\d ms behind")
+        set_offset(offset, 0)
+        doctor.finds(r"ok clock: .*: node 1.* is within \d ms; node 2.* is within \d ms; node 3.* is within \d ms")
+
+
+@limit(120)
+def test_a_slow_link_neither_fakes_a_clock_offset_nor_hides_a_large_one(env):
+    def clock_findings(*prefix):
+        doctor = Doctor(env, cluster.toml, [*cluster.inside("client"), *prefix])
+        return [line for line in doctor.findings(slow(5)) if " clock: " in line]
+
+    with HostCluster(env.dir / "cluster", name="far", start=False) as cluster, Distance(cluster.hosts, [1, 2, 3, "client"]) as distance:
+        distance.set(0.1)
+        cluster.start()
+        cluster.wait_leader(seconds=20)
+        finding, = clock_findings()
+        check(re.match(r"ok clock: .* is within \d{2,} ms", finding), f"with equal clocks: {finding}")
+        # Each offset is less than the round trips of a new connection, so the first reply cannot prove both.
+        for offset, words in ("+0.15", "behind"), ("-0.15", "ahead"):
+            wanted = f"warning clock: .*the leader, is [0-9 to]+ ms {words}"
+            wait_for(lambda: re.match(wanted, clock_findings("env", *faked_date(env.dir, offset))[0]), 40, wanted)
 
 
 @limit(120)

@@ -1,49 +1,8 @@
-/* Compares the clock and the version of this host with those of the nodes and of other hosts' mounts. */
-#include <stdlib.h>
+/* Compares the version of this raftctl with those of the nodes and of other hosts' mounts. */
 #include <string.h>
 #include "../../base/log.h"
 #include "../../cluster/old_hosts.h"
 #include "advice.h"
-
-/* Clocks that differ by more than this are reported. Raft does not need synchronized clocks, but certificates, tokens
- * and file times do. */
-#define CLOCK_OFFSET_MAX_MS 2000
-
-static bool has_other_time(const struct survey_node *n)
-{
-	return llabs(survey_clock_offset_ms(n)) > CLOCK_OFFSET_MAX_MS;
-}
-
-static void report_clock_offset(struct diagnosis *d, const struct survey_node *n, bool wrong_here)
-{
-	int64_t offset_ms = survey_clock_offset_ms(n);
-
-	report_add(d->report, FINDING_PROBLEM,
-	           "the clock of this host is %.0f s %s that of node %llu",
-	           (double)llabs(offset_ms) / 1000, offset_ms < 0 ? "ahead of" : "behind",
-	           ull(n->at.id));
-	report_elsewhere(d->report, STEP_FIX, SHELL_LITERAL("timedatectl set-ntp true"), "on %s%s",
-	                 wrong_here ? "this host, then on " : "", n->at.host);
-}
-
-void diagnose_clock(struct diagnosis *d)
-{
-	size_t known = 0, different = 0;
-
-	for (size_t i = 0; i < d->n_sorted; i++) {
-		known += d->sorted[i]->status.date_ms != 0;
-		different += has_other_time(d->sorted[i]);
-	}
-	if (known == 0)
-		report_add(d->report, FINDING_SKIPPED,
-		           "cannot compare the clocks: no node has sent its time");
-	else if (different == 0)
-		report_add(d->report, FINDING_OK,
-		           "the clock of this host matches those of all responding nodes");
-	for (size_t i = 0; i < d->n_sorted; i++)
-		if (has_other_time(d->sorted[i]))
-			report_clock_offset(d, d->sorted[i], 2 * different >= known);
-}
 
 /* Report a node that runs a different release than this raftctl. This is only a warning, because different releases
  * work together, as they must during an upgrade. */
