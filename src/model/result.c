@@ -140,6 +140,16 @@ bool fs_lock_next(struct reader *r, struct fs_lock *l)
 	return !r->bad;
 }
 
+bool fs_quota_lacks_bytes(const struct fs_quota *q)
+{
+	return q->bytes_max != 0 && q->bytes >= q->bytes_max - q->bytes_max / 100;
+}
+
+bool fs_quota_lacks_inodes(const struct fs_quota *q)
+{
+	return q->inodes_max != 0 && q->inodes >= q->inodes_max;
+}
+
 void fs_quota_put(struct buf *b, const struct fs_quota *q)
 {
 	buf_put_u64(b, q->bytes_max);

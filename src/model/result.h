@@ -86,6 +86,10 @@ struct fs_quota {
 	struct fs_str path;
 };
 
+/* Writes begin to fail before the last byte is used, so 99 % of the byte quota counts as reached. */
+bool fs_quota_lacks_bytes(const struct fs_quota *q);
+bool fs_quota_lacks_inodes(const struct fs_quota *q);
+
 void fs_quota_put(struct buf *b, const struct fs_quota *q);
 /* Read the next struct fs_quota of a list; its path points into the reader's bytes. Returns false at the end or on an
  * error (r->bad). */

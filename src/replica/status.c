@@ -248,7 +248,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	struct raft_status rs = core_status(r->core);
 	const struct replica_opts *o = &r->opts;
 	struct store_digest digest;
-	const struct store_counts counts = outline_totals(core_outline(r->core)).counts;
+	const struct outline_totals totals = outline_totals(core_outline(r->core));
 
 	outline_get_digest(core_outline(r->core), &digest);
 	st->node_id = core_id(r->core);
@@ -282,8 +282,9 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->is_witness = core_is_witness(r->core);
 	st->needs_witness = raft_needs_witness(core_raft(r->core));
 	st->digest = st->is_witness ? 0 : digest.value;
-	st->sessions = counts.sessions;
-	st->inodes = counts.inodes;
+	st->sessions = totals.counts.sessions;
+	st->inodes = totals.counts.inodes;
+	st->is_at_quota = fs_quota_lacks_bytes(&totals.quota) || fs_quota_lacks_inodes(&totals.quota);
 	st->checked_s = checking_last_good_s(r->checking);
 	repair_get_status(r->repair, st);
 	st->scrubbed = outline_scrubbed(core_outline(r->core));

@@ -122,6 +122,17 @@ static void judge_links(struct verdict *v, const struct survey *s)
 	}
 }
 
+static void judge_quota(struct verdict *v, const struct survey *s)
+{
+	const struct wire_status *st = view_members(s);
+	struct buf text = {0};
+
+	if (st == NULL || !st->is_at_quota)
+		return;
+	buf_printf(&text, "the cluster has reached its quota, so files cannot be added or grow");
+	add_fault(v, "quota", 0, &text);
+}
+
 bool verdict_has_two_voters(const struct survey *s)
 {
 	const struct wire_status *st = view_members(s);
@@ -174,6 +185,7 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 	v->needs_doctor = !v->tolerance.takes_writes;
 	judge_nodes(v, s);
 	v->n_node_warnings = json_array_size(v->warnings);
+	judge_quota(v, s);
 	judge_links(v, s);
 	for (const struct cluster_warning *w = warnings_of_cluster; w->put != NULL; w++)
 		if (w->put(s, &text))

@@ -217,7 +217,7 @@ static const struct field status[] = {
 	[103] = FIELD_ARRAY(split.items, split.n_items, split_item_fields), FIELD(split.has_record),
 	[105] = FIELD(split.has_stopped), FIELD(split.needs_couriers), FIELD(sends_deltas),
 	[150] = FIELD(split.copy.original), FIELD(split.copy.address), FIELD(split.copy.is_own_side),
-	[153] = FIELD(answers_top),
+	[153] = FIELD(answers_top), FIELD(is_at_quota),
 };
 #undef STRUCT
 

@@ -473,6 +473,7 @@ struct wire_status {
 	uint64_t earlier_commit;          /* `commit` a few seconds ago; 0: not known */
 	bool sends_deltas;                /* the node accepts wire_request.summary */
 	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
+	bool is_at_quota;                 /* the cluster has reached its quota of bytes or inodes */
 	bool answers_top;                 /* the node accepts WIRE_ADMIN_TOP */
 	/* The typical time of a sync of the log, here and on the other voters; 0: not known. */
 	uint64_t sync_us, others_sync_us;

@@ -212,13 +212,11 @@ static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
 	}
 }
 
-/* Report a problem if the cluster has reached its quota of bytes or inodes. Writes begin to fail before the last byte
- * is used, so 99 % of the byte quota counts as reached. */
 static void check_quota(struct diagnosis *d)
 {
 	const struct fs_quota *q = &d->facts->quota;
-	const bool lacks_bytes = q->bytes_max != 0 && q->bytes >= q->bytes_max - q->bytes_max / 100;
-	const bool lacks_inodes = q->inodes_max != 0 && q->inodes >= q->inodes_max;
+	const bool lacks_bytes = fs_quota_lacks_bytes(q);
+	const bool lacks_inodes = fs_quota_lacks_inodes(q);
 
 	if (!lacks_bytes && !lacks_inodes)
 		return;

@@ -65,6 +65,10 @@ struct outline_totals outline_totals(const struct outline *o)
 		return o->frozen_totals;
 	store_get_counts(*o->store, &t.counts);
 	t.counts.sessions -= store_sessions_count_suspended(*o->store);
+	t.quota = (struct fs_quota){.bytes_max = store_quota_bytes_max(*o->store),
+	                            .inodes_max = store_quota_inodes_max(*o->store),
+	                            .bytes = t.counts.bytes,
+	                            .inodes = t.counts.inodes};
 	store_get_freeing(*o->store, &t.freeing);
 	t.history = store_past_status(*o->store);
 	t.events = store_history_reach(*o->store);

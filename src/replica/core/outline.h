@@ -24,6 +24,7 @@ struct ancestor_pair outline_find_ancestors(const struct outline *o, raft_index 
  * that outline_freeze() saved earlier. */
 struct outline_totals {
 	struct store_counts counts;
+	struct fs_quota quota; /* of the whole cluster */
 	struct store_freeing freeing;
 	struct past_status history;
 	struct store_history_reach events;

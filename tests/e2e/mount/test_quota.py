@@ -38,6 +38,10 @@ def test_a_tree_over_its_quota_gives_edquot_and_files_can_be_removed(shared):
     os.unlink(shared.b / f"{key}-out")
 
 
+def warnings_of_quota(cluster):
+    return [w for w in json.loads(cluster.ctl("status", "--json").stdout)["warnings"] if "quota" in w]
+
+
 def test_a_quota_in_the_cluster_file_applies_after_a_change_of_leader(env):
     with Cluster(env.dir / "cluster", start=False) as cluster:
         cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]", "[cluster]\nquota_bytes = 100000"))
@@ -49,6 +53,10 @@ def test_a_quota_in_the_cluster_file_applies_after_a_change_of_leader(env):
         equal(errno_of(put, a / "g", b"x" * 20_000), "ENOSPC", "a write beyond the quota")
         equal(os.statvfs(a.path).f_blocks, 100_000 // 4096, "blocks in all")
         equal(os.statvfs(a.path).f_bfree, 10_000 // 4096, "blocks free")
+        equal(warnings_of_quota(cluster), [], "warnings at 90 % of the quota")
+        put(a / "g", b"x" * 9_500)
+        wait_for(lambda: warnings_of_quota(cluster), 10, "status to warn of the quota")
+        os.unlink(a / "g")
         cluster.kill(cluster.wait_leader())
         cluster.wait_leader()
         equal(errno_of(put, a / "g", b"x" * 20_000), "ENOSPC", "a write beyond the quota, with another leader")
