@@ -139,3 +139,15 @@ char *path_expand_unless_exists(const char *folder, const char *path)
 
 	return expanded != NULL ? expanded : mem_strdup(path);
 }
+
+const char *path_expand_argument(const char *path)
+{
+	static struct buf kept; /* of char * */
+	struct stat st;
+	char *expanded;
+
+	if (path[0] != '~' || lstat(path, &st) == 0 || (expanded = path_expand(path)) == NULL)
+		return path;
+	buf_put(&kept, (const void *)&expanded, sizeof(expanded));
+	return expanded;
+}

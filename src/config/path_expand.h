@@ -15,4 +15,8 @@ char *path_expand_for(uid_t uid, const char *path);
  * starts at `folder`. */
 char *path_expand_unless_exists(const char *folder, const char *path);
 
+/* For the value of an option: bash does not expand the ~ in --option=~/path. Returns `path` if it exists under that
+ * very name. Otherwise returns its expansion, which lives as long as the program, like its arguments. Thread: main. */
+const char *path_expand_argument(const char *path);
+
 #endif

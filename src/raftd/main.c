@@ -15,6 +15,7 @@
 #include "../base/time_zone.h"
 #include "../config/address_options.h"
 #include "../config/config.h"
+#include "../config/path_expand.h"
 #include "../datadir/paths.h"
 #include "../datadir/placement.h"
 #include "../datadir/recover.h"
@@ -174,7 +175,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 	while ((o = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		switch (o) {
 		case 'c': a->cluster = optarg; break;
-		case 'd': a->data_dir = optarg; break;
+		case 'd': a->data_dir = path_expand_argument(optarg); break;
 		case 'j': a->join = optarg; break;
 		case 'L': a->listen = optarg; break;
 		case 'a': a->advertise = optarg; break;
@@ -525,9 +526,6 @@ int main(int argc, char **argv)
 	log_set_name(name);
 	if ((zone_warning = time_zone_take_warning()) != NULL)
 		log_warn("%s", zone_warning);
-	if (args.data_dir != NULL && args.data_dir[0] == '~')
-		log_warn("--data-dir %s: no shell has expanded the ~, so this means ./%s",
-		         args.data_dir, args.data_dir);
 	if (find_config(&config, &args, &err) != 0 ||
 	    config_tls_node(&config, args.id, &tls, &err) != 0) {
 		log_error("%s", err.msg);

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include "../../config/path_expand.h"
 #include "short_options.h"
 #include "suggest.h"
 
@@ -71,6 +72,8 @@ static int get_option_value(const struct parse *p, int *i, const struct ctl_opti
 	if (equals == NULL && *i + 1 == p->argc)
 		return rfs_err_set(p->err, -EINVAL, "%s needs a value", arg);
 	*value = equals != NULL ? equals + 1 : p->argv[++*i];
+	if (o->type == VALUE_PATH)
+		*value = path_expand_argument(*value);
 	return 0;
 }
 

@@ -147,3 +147,20 @@ def test_a_node_does_not_start_if_it_cannot_record_its_home(env):
         path = f"/proc/{os.getpid()}/fd/{file.fileno()}"
         said = text_of(site.run("bob", "raftd", "--id", "1", "--cluster", path, code=2))
     check(f'Write: data_directory = "{env.dir}/bob/data"' in said and not (env.dir / "bob").exists(), said)
+
+
+def test_a_tilde_after_an_equals_sign_means_the_home_directory(env):
+    site = Site(env, data="data")
+    (env.dir / "ann").mkdir()
+    shutil.copy(site.toml, env.dir / "ann/c.toml")
+    site.run("ann", "raftctl", "config", "check", "--cluster=~/c.toml")
+    node = Proc("raftd", [program("raftd"), "--id", "1", "--data-dir=~/d"], env.dir / "raftd.log", env=site.variables("ann"), cwd=env.dir)
+    try:
+        wait_for((env.dir / "ann/d/wal").is_dir, 30, "the log in the home directory")
+    finally:
+        node.kill()
+    check(not (env.dir / "~").exists(), "a directory called ~ was created")
+    (env.dir / "~").mkdir()
+    site.run("ann", "raftctl", "config", "check", "--cluster=~/c.toml")
+    (env.dir / "~/c.toml").write_text("not TOML")
+    site.run("ann", "raftctl", "config", "check", "--cluster=~/c.toml", code=2)
