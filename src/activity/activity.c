@@ -26,7 +26,7 @@ const struct fields activity_row_fields = FIELDS(row, struct activity_row);
 static const struct field sample[] = {
 	[1] = COUNTS_FIELDS(total),
 	[12] = FIELD(id), FIELD(host), FIELD(is_mount), FIELD(is_missing), FIELD(period_ms),
-	[17] = FIELD_DATA(rows, rows_len),
+	[17] = FIELD_DATA(rows, rows_len), FIELD_DATA(heirs, heirs_len),
 };
 #undef STRUCT
 const struct fields activity_sample_fields = FIELDS(sample, struct activity_sample);

@@ -15,6 +15,7 @@
 #define ACTIVITY_PERIOD_MS  2000u /* the usual time between two samples */
 #define ACTIVITY_ANSWER_MS  1000u /* a node waits this long for the samples of its mounts */
 #define ACTIVITY_ROWS_MAX   128u  /* of one sample */
+#define ACTIVITY_HEIRS_MAX  32u   /* of one sample */
 #define ACTIVITY_HOST_BYTES (ACCESS_NAME_BYTES_MAX + 1)
 
 enum activity_column {
@@ -73,6 +74,10 @@ struct activity_sample {
 	struct activity_counts total; /* also of the rows that are left out */
 	const void *rows;             /* the busiest first; a program's total precedes its files */
 	uint32_t rows_len;
+	/* Only from a mount: rows without counts, for the locks that have outlived the process that took them, as after
+	 * `flock 9` in a script. The program is the one that has opened the file. */
+	const void *heirs;
+	uint32_t heirs_len;
 };
 
 /* A lock that other programs want. */

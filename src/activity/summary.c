@@ -64,7 +64,7 @@ static int compare_samples(const void *first, const void *second)
 		return compare_u64(a->id, b->id);
 	if (a->is_missing != b->is_missing)
 		return a->is_missing - b->is_missing;
-	return compare_u64(b->rows_len, a->rows_len);
+	return compare_u64(b->period_ms, a->period_ms);
 }
 
 /* ---- the tables ---- */

@@ -9,8 +9,8 @@
 
 /* A full table drops its less busy half, so a busy file is found among any number of idle ones. */
 #define TALLY_ROWS_MAX 2048u
-/* A question that comes earlier gets the previous sample again. So all nodes and all users get the same samples. */
-#define TALLY_PERIOD_MS_MIN (ACTIVITY_PERIOD_MS * 3 / 4)
+/* A question that comes earlier gets the previous sample again. So all nodes get the same sample. */
+#define TALLY_PERIOD_MS_MIN 500u
 #define TALLY_LIFE_MS       (ACTIVITY_PERIOD_MS * 3) /* after the last question */
 
 struct tally;

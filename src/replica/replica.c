@@ -317,7 +317,7 @@ static void make_parts(struct replica *r)
 	r->events = events_new(core);
 	r->lock_waits = lock_waits_new(core);
 	r->mounts = mount_table_new(r->started_ms);
-	r->top = top_new(r->core);
+	r->top = top_new(r->core, core_shell(r->core)->keyring != NULL);
 	r->kept_results = kept_results_new();
 	r->writers = writers_new();
 	r->postponed = postponed_new();

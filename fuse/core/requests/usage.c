@@ -6,16 +6,21 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../locks/held_lock.h"
+#include "../open_files/handle.h"
 #include "../open_files/requester.h"
 #include "../../../src/activity/tally.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/model/op_table.h"
 
-#define KNOWN_THREADS 256u
-#define ANCESTORS_MAX 8u
+#define KNOWN_THREADS   256u
+#define ANCESTORS_MAX   8u
+#define SHORT_LIFE_MS   250u
+#define LOCKS_ASKED_MAX 256u /* for one sample, because each costs a look into /proc */
 
 struct known_thread {
 	pid_t tid;
+	uint64_t seen_ms; /* when its first request in this period began */
 	struct activity_program program;
 };
 
@@ -44,8 +49,10 @@ static bool is_young(const struct mount *m, pid_t pid, pid_t newest_now)
 	return (uint32_t)pid - first < (uint32_t)newest_now + 1 - first;
 }
 
-/* A loop in a script starts a process for each turn. So young processes count under their nearest older ancestor. */
-static void find_process(const struct mount *m, pid_t tid, struct activity_program *p)
+/* A loop in a script starts a process for each turn. So a young process counts under its nearest older ancestor, unless it
+ * has proved `is_lasting`. */
+static void find_process(const struct mount *m, pid_t tid, bool is_lasting,
+                         struct activity_program *p)
 {
 	const struct mount_processes *ask = m->shell->processes;
 	const pid_t newest_now = ask->newest(m);
@@ -56,7 +63,8 @@ static void find_process(const struct mount *m, pid_t tid, struct activity_progr
 	    !ask->get_name(m, pid, p->name))
 		return;
 	p->pid = (uint32_t)pid;
-	while (is_young(m, pid, newest_now) && n++ < ANCESTORS_MAX &&
+	p->parent[0] = '\0';
+	while (!is_lasting && is_young(m, pid, newest_now) && n++ < ANCESTORS_MAX &&
 	       ask->get_ids(m, parent, &pid, &parent) && ask->get_name(m, pid, p->parent))
 		p->pid = (uint32_t)pid;
 }
@@ -84,10 +92,12 @@ static const struct activity_program *find_program(const struct request *r)
 	if (r->caller == 0)
 		return r->own ? &mount : &unknown;
 	if (t->tid != r->caller) {
-		*t = (struct known_thread){.tid = r->caller};
-		find_process(r->mount, r->caller, &t->program);
+		*t = (struct known_thread){r->caller, .seen_ms = r->began_ms};
+		find_process(r->mount, r->caller, false, &t->program);
 		find_user(r, t->program.user);
 	}
+	if (t->program.parent[0] != '\0' && mount_now_ms(r->mount) > t->seen_ms + SHORT_LIFE_MS)
+		find_process(r->mount, r->caller, true, &t->program);
 	return &t->program;
 }
 
@@ -170,10 +180,42 @@ static void end_period(struct mount *m, uint32_t rows_max)
 	tally_end_period(m->usage->tally, mount_now_ms(m), rows_max);
 }
 
+/* Returns false unless the process that took `l` has exited, and the one that opened its file still runs. */
+static bool find_heir(const struct mount *m, const struct held_lock *l,
+                      struct activity_program *heir)
+{
+	struct activity_program locker = {0};
+
+	find_process(m, l->pid, true, &locker);
+	if (locker.pid == 0)
+		find_process(m, l->file->pid, true, heir);
+	return heir->pid != 0;
+}
+
+static void put_heirs(const struct mount *m, struct buf *out)
+{
+	unsigned n_asked = 0, n = 0;
+
+	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
+		const struct held_lock *l = i->locks;
+		struct activity_row row = {.file.ino = view_cluster_ino(&m->view, i->ino)};
+
+		if (l == NULL || l->bytes || l->lost || l->pid == l->file->pid)
+			continue;
+		if (n == ACTIVITY_HEIRS_MAX || n_asked++ == LOCKS_ASKED_MAX)
+			return;
+		if (find_heir(m, l, &row.program)) {
+			fields_put_item(out, &activity_row_fields, &row);
+			n++;
+		}
+	}
+}
+
 void usage_put_sample(void *mount, uint32_t rows_max, struct buf *out)
 {
 	struct mount *m = mount_of_session(mount);
 	struct activity_sample sample;
+	struct buf heirs = {0};
 	bool begins_period;
 
 	if (m->usage == NULL)
@@ -187,5 +229,9 @@ void usage_put_sample(void *mount, uint32_t rows_max, struct buf *out)
 		*m->usage =
 		        (struct usage){m->usage->tally, .newest = m->shell->processes->newest(m)};
 	sample = tally_sample(m->usage->tally);
+	put_heirs(m, &heirs);
+	sample.heirs = heirs.data;
+	sample.heirs_len = (uint32_t)heirs.len;
 	fields_put(out, &activity_sample_fields, &sample);
+	buf_free(&heirs);
 }

@@ -21,6 +21,7 @@ struct host_mounts {
 struct host_rows {
 	const struct status_screen *screen;
 	const struct terminal *t;
+	struct wire_mount *mounts; /* sorted by the names under which their hosts are shown */
 	struct host_mounts *hosts; /* `n` becomes 0 when the host has a row */
 	size_t n_hosts;
 	struct buf cells;
@@ -193,14 +194,40 @@ static void put_free_space(struct host_rows *r, const struct survey_node *n)
 
 /* ---- the table of hosts ---- */
 
+static int compare_hosts(const void *a, const void *b)
+{
+	return strcmp(host_of_mount(a), host_of_mount(b));
+}
+
+/* A mount's `host` is the name of its certificate. Replace it by the host name if the certificate names no single host: if
+ * several hosts use it, or if the cluster has no roster. */
+static void name_hosts(struct wire_mount *mounts, size_t n, bool has_roster)
+{
+	for (size_t first = 0, end; first < n; first = end) {
+		bool is_host = has_roster;
+
+		for (end = first; end < n && strcmp(mounts[end].host, mounts[first].host) == 0;
+		     end++)
+			is_host &= strcmp(mounts[end].hostname, mounts[first].hostname) == 0;
+		for (size_t i = first; i < end && !is_host; i++)
+			if (mounts[i].hostname[0] != '\0')
+				memcpy(mounts[i].host, mounts[i].hostname, sizeof(mounts[i].host));
+	}
+	qsort(mounts, n, sizeof(*mounts), compare_hosts);
+}
+
 static void group_mounts(struct host_rows *r, const struct mount_list *mounts)
 {
-	r->hosts = mem_zalloc((mounts->n + 1) * sizeof(*r->hosts));
-	for (size_t i = 0; i < mounts->n; i++) {
-		const struct wire_mount *m = &mounts->at[i];
+	const struct wire_status *st = survey_membership(r->screen->survey);
 
-		if (i == 0 || strcmp(host_of_mount(m), host_of_mount(m - 1)) != 0)
-			r->hosts[r->n_hosts++].at = m;
+	r->mounts = mem_calloc(mounts->n + 1, sizeof(*r->mounts));
+	r->hosts = mem_calloc(mounts->n + 1, sizeof(*r->hosts));
+	for (size_t i = 0; i < mounts->n; i++)
+		r->mounts[i] = mounts->at[i];
+	name_hosts(r->mounts, mounts->n, st == NULL || st->members[0].name[0] != '\0');
+	for (size_t i = 0; i < mounts->n; i++) {
+		if (i == 0 || compare_hosts(&r->mounts[i], &r->mounts[i - 1]) != 0)
+			r->hosts[r->n_hosts++].at = &r->mounts[i];
 		r->hosts[r->n_hosts - 1].n++;
 	}
 }
@@ -285,6 +312,7 @@ static void put_hosts(struct buf *out, const struct status_screen *sc)
 	}
 	buf_free(&r.cells);
 	free(r.hosts);
+	free(r.mounts);
 }
 
 /* ---- further tables, on request ---- */

@@ -28,12 +28,10 @@ static bool has_node(const struct top_round *r, enum top_node_state state)
 	return false;
 }
 
-static int explain_silence(struct ctl *ctl, const struct survey *s, const struct top_round *r)
+static int explain_silence(struct ctl *ctl, const struct top_round *r)
 {
-	struct rfs_err err;
-
-	if (survey_refused(s, &err))
-		return ctl_error(ctl, CTL_REFUSED, "%s", err.msg);
+	if (r->refusal.code != 0)
+		return ctl_error(ctl, CTL_REFUSED, "%s", r->refusal.msg);
 	if (has_node(r, TOP_NODE_TOO_OLD))
 		return ctl_error(ctl, CTL_NO, "top: this needs a node of release 1.3.0 or later");
 	return ctl_error(ctl, CTL_NO_ANSWER,
@@ -75,7 +73,7 @@ static int take_one_sample(struct ctl *ctl, enum summary_order order, size_t row
 	if (cluster_is_interrupted(c))
 		status = ctl_failed(ctl, "top", -EINTR, false);
 	else if (r.n_answered == 0)
-		status = explain_silence(ctl, s, &r);
+		status = explain_silence(ctl, &r);
 	else
 		print_sample(ctl, &r, rows_max);
 	top_round_free(&r);

@@ -30,6 +30,8 @@ void top_round_begin(struct top_round *r, struct cluster *c, const struct survey
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	const size_t n_nodes = survey_sort_nodes(s, nodes);
 
+	if (survey_refused(s, &r->refusal))
+		return;
 	for (size_t i = 0; i < n_nodes; i++) {
 		const char *name = survey_name_of(s, nodes[i]->at.id);
 		struct top_node *n = &r->nodes[r->n_nodes];
@@ -75,4 +77,5 @@ void top_round_free(struct top_round *r)
 	while (r->n_nodes > 0)
 		buf_free(&r->nodes[--r->n_nodes].report);
 	r->n_answered = 0;
+	r->refusal.code = 0;
 }

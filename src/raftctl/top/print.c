@@ -7,6 +7,7 @@
 #include "top.h"
 
 #define SILENT_HOSTS_MAX 5u
+#define NARROW_COLUMNS   68u /* a narrower screen has no room for all rates */
 
 const char *const top_order_names[SUMMARY_ORDERS] = {
         [SUMMARY_BY_RANK] = "all",          [SUMMARY_BY_READS] = "reads",
@@ -102,9 +103,9 @@ static void put_bytes(struct buf *b, const struct activity_counts *rates)
 }
 
 /* clang-format off */
-#define RATE_COLUMNS \
-	{"READS", COLUMN_NUMBER, false}, {"UNCACHED", COLUMN_NUMBER, false}, {"COMMITS", COLUMN_NUMBER, false}, \
-	{"BYTES", COLUMN_NUMBER, false}, {"WAIT", COLUMN_NUMBER, false}
+#define RATE_COLUMNS(is_narrow) \
+	{"READS", COLUMN_NUMBER, false}, {"UNCACHED", COLUMN_NUMBER, is_narrow}, {"COMMITS", COLUMN_NUMBER, false}, \
+	{"BYTES", COLUMN_NUMBER, is_narrow}, {"WAIT", COLUMN_NUMBER, false}
 /* clang-format on */
 
 static void put_rates(struct buf *b, const struct activity_counts *rates)
@@ -136,13 +137,13 @@ static void put_table(struct buf *out, const struct terminal *t, const struct co
 static void put_programs(struct buf *out, const struct terminal *t,
                          const struct summary_table *programs, size_t rows_max)
 {
-	static const struct column columns[] = {{"HOST", COLUMN_NAME, false},
-	                                        {"PROGRAM", COLUMN_NAME, false},
-	                                        {"PID", COLUMN_NUMBER, false},
-	                                        {"USER", COLUMN_NAME, true},
-	                                        RATE_COLUMNS,
-	                                        {"BUSIEST FILE", COLUMN_NAME, true},
-	                                        {0}};
+	const struct column columns[] = {{"HOST", COLUMN_NAME, false},
+	                                 {"PROGRAM", COLUMN_NAME, false},
+	                                 {"PID", COLUMN_NUMBER, false},
+	                                 {"USER", COLUMN_NAME, true},
+	                                 RATE_COLUMNS(t->columns < NARROW_COLUMNS),
+	                                 {"BUSIEST FILE", COLUMN_NAME, true},
+	                                 {0}};
 	struct buf cells = {0};
 
 	for (size_t i = 0; i < min_u64(programs->n, rows_max); i++) {
@@ -168,8 +169,10 @@ static void put_programs(struct buf *out, const struct terminal *t,
 static void put_files(struct buf *out, const struct terminal *t, const struct summary_table *files,
                       size_t rows_max)
 {
-	static const struct column columns[] = {
-	        {"FILE", COLUMN_NAME, false}, RATE_COLUMNS, {"MOSTLY BY", COLUMN_NAME, false}, {0}};
+	const struct column columns[] = {{"FILE", COLUMN_NAME, false},
+	                                 RATE_COLUMNS(t->columns < NARROW_COLUMNS),
+	                                 {"MOSTLY BY", COLUMN_NAME, false},
+	                                 {0}};
 	struct buf cells = {0};
 
 	for (size_t i = 0; i < min_u64(files->n, rows_max); i++) {
@@ -264,6 +267,10 @@ static void put_gaps(struct buf *out, const struct terminal *t, const struct top
 {
 	struct buf line = {0};
 
+	if (r->refusal.code != 0) {
+		terminal_put(&line, t, TONE_PLAIN, "%s", r->refusal.msg);
+		end_line(out, &line, t);
+	}
 	for (const struct top_node *n = r->nodes; n < r->nodes + r->n_nodes; n++) {
 		if (state_name(n->state) == NULL)
 			continue;

@@ -29,6 +29,7 @@ struct top_node {
 struct top_round {
 	struct top_node nodes[SURVEY_NODES_MAX];
 	size_t n_nodes, n_answered;
+	struct rfs_err refusal; /* if its code is set, the nodes refuse this client */
 	struct summary summary; /* borrows the reports */
 };
 

@@ -15,9 +15,10 @@
 struct top_mount {
 	struct replica_client *client;
 	uint64_t run, session;
+	char hostname[WIRE_AUTHOR_BYTES];
 	bool is_asked;                 /* the round waits for its sample */
-	struct activity_sample sample; /* of this round; its rows are in `rows` */
-	struct buf rows;
+	struct activity_sample sample; /* of this round; its lists are in the next two */
+	struct buf rows, heirs;
 	struct top_mount *prev, *next;
 };
 
@@ -29,6 +30,7 @@ struct question {
 
 struct top {
 	struct core *core;
+	bool has_roster;
 	struct tally *own; /* NULL: nobody watches */
 	struct top_mount *mounts;
 	size_t n_mounts;
@@ -40,11 +42,12 @@ struct top {
 	uint32_t rows_max; /* of each mount in this round */
 };
 
-struct top *top_new(struct core *core)
+struct top *top_new(struct core *core, bool has_roster)
 {
 	struct top *t = mem_zalloc(sizeof(*t));
 
 	t->core = core;
+	t->has_roster = has_roster;
 	return t;
 }
 
@@ -63,6 +66,7 @@ static void remove_mount(struct top *t, struct top_mount *m)
 	t->n_mounts--;
 	m->client->top_mount = NULL;
 	buf_free(&m->rows);
+	buf_free(&m->heirs);
 	free(m);
 }
 
@@ -84,31 +88,38 @@ void top_take_mount(struct top *t, struct replica_client *c, const struct wire_m
 	}
 	c->top_mount->run = report->run;
 	c->top_mount->session = report->session;
+	memcpy(c->top_mount->hostname, report->hostname, sizeof(report->hostname));
+}
+
+static void copy_rows(struct buf *to, struct reader from, uint32_t n_max)
+{
+	struct activity_row row;
+
+	for (uint32_t n = 0; n < n_max && fields_next_item(&from, &activity_row_fields, &row);
+	     n++) {
+		row.program.host[0] = '\0'; /* a mount speaks only for its own host */
+		if (row.file.name.len <= FS_NAME_BYTES_MAX)
+			fields_put_item(to, &activity_row_fields, &row);
+	}
 }
 
 void top_take_sample(struct top *t, struct replica_client *c, const struct wire_top *message)
 {
 	struct top_mount *m = c->top_mount;
 	struct activity_sample got = {0};
-	struct activity_row row;
-	struct reader r;
 
 	if (m == NULL || !m->is_asked ||
 	    fields_get(message->sample, message->sample_len, &activity_sample_fields, &got, NULL) !=
 	            0)
 		return;
-	r = reader_of(got.rows, got.rows_len);
-	for (uint32_t n = 0; n < t->rows_max && fields_next_item(&r, &activity_row_fields, &row);
-	     n++) {
-		/* The host is that of the certificate, whatever the mount claims. */
-		row.program.host[0] = '\0';
-		if (row.file.name.len <= FS_NAME_BYTES_MAX)
-			fields_put_item(&m->rows, &activity_row_fields, &row);
-	}
+	copy_rows(&m->rows, reader_of(got.rows, got.rows_len), t->rows_max);
+	copy_rows(&m->heirs, reader_of(got.heirs, got.heirs_len), ACTIVITY_HEIRS_MAX);
 	m->sample = (struct activity_sample){.period_ms = got.period_ms,
 	                                     .total = got.total,
 	                                     .rows = m->rows.data,
-	                                     .rows_len = (uint32_t)m->rows.len};
+	                                     .rows_len = (uint32_t)m->rows.len,
+	                                     .heirs = m->heirs.data,
+	                                     .heirs_len = (uint32_t)m->heirs.len};
 	stop_waiting_for(t, m);
 }
 
@@ -229,24 +240,43 @@ static void begin_round(struct top *t)
 	}
 }
 
+static int compare_authors(const struct top_mount *a, const struct top_mount *b)
+{
+	return strcmp(a->client->author, b->client->author);
+}
+
+/* Whether the certificate of `first` names one host. The mounts must be sorted by their authors. */
+static bool names_one_host(const struct top *t, const struct top_mount *first)
+{
+	for (const struct top_mount *m = first; m != NULL && compare_authors(m, first) == 0;
+	     m = m->next)
+		if (strcmp(m->hostname, first->hostname) != 0)
+			return false;
+	return t->has_roster;
+}
+
 static void put_report(struct top *t, const struct replica_client *asker, struct buf *out)
 {
-	struct top_report report = {.store = core_store(t->core), .view = client_view(asker)};
-	struct activity_sample sample =
-	        t->own != NULL ? tally_sample(t->own) : (struct activity_sample){0};
+	struct top_source *sources = mem_calloc(t->n_mounts + 1, sizeof(*sources)), *s = sources;
+	bool is_host = false;
 
-	top_report_add_awaited_locks(&report);
-	sample.id = core_id(t->core);
-	top_report_add_sample(&report, &sample, 0);
+	if (t->own != NULL)
+		s->sample = tally_sample(t->own);
+	s->sample.id = core_id(t->core);
+	DL_SORT(t->mounts, compare_authors);
 	for (const struct top_mount *m = t->mounts; m != NULL; m = m->next) {
-		sample = m->sample;
-		sample.id = m->run;
-		sample.is_mount = true;
-		sample.is_missing = m->is_asked;
-		memcpy(sample.host, m->client->author, sizeof(sample.host));
-		top_report_add_sample(&report, &sample, m->session);
+		if (m == t->mounts || compare_authors(m, m->prev) != 0)
+			is_host = names_one_host(t, m);
+		*++s = (struct top_source){m->sample, m->session};
+		s->sample.id = m->run;
+		s->sample.is_mount = true;
+		s->sample.is_missing = m->is_asked;
+		memcpy(s->sample.host, is_host ? m->client->author : m->hostname,
+		       ACTIVITY_HOST_BYTES);
 	}
-	top_report_end(&report, core_applied(t->core), out);
+	top_report_put(core_store(t->core), client_view(asker), sources, t->n_mounts + 1,
+	               core_applied(t->core), out);
+	free(sources);
 }
 
 static void answer_question(struct top *t, const struct question *q, bool may_read)
@@ -273,6 +303,7 @@ static void end_round(struct top *t, bool may_read)
 		stop_waiting_for(t, m);
 		m->sample = (struct activity_sample){0};
 		buf_free(&m->rows);
+		buf_free(&m->heirs);
 	}
 	t->is_in_round = false;
 }

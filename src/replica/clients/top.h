@@ -14,7 +14,9 @@
 
 struct top;
 
-struct top *top_new(struct core *core);
+/* With a roster, a mount appears under the name of its certificate, unless several hosts use that. Otherwise it appears
+ * under the host name that it reports. */
+struct top *top_new(struct core *core, bool has_roster);
 void top_free(struct top *t);
 
 /* Call this for each report of a mount. */

@@ -6,6 +6,18 @@
 #include "../../model/key_table.h"
 #include "../../store/contention.h"
 
+struct top_report {
+	struct store *store;
+	const struct access_view *view;
+	const struct top_source *sources;
+	size_t n_sources;
+
+	struct buf samples, locks;
+	uint32_t n_omitted;
+	uint64_t locked[TOP_LOCKS_MAX]; /* the inodes in `locks` */
+	size_t n_locked;
+};
+
 /* ---- names ---- */
 
 /* The path of a file in the table of keys does not show the key's directory, whose rules count. */
@@ -40,14 +52,42 @@ static bool name_file(const struct top_report *t, struct activity_file *f, struc
 
 /* ---- locks ---- */
 
-static struct activity_program program_of(const struct store_locker *l)
+static const struct activity_sample *find_sample(const struct top_report *t, uint64_t session)
 {
+	for (size_t i = 0; i < t->n_sources && session != 0; i++)
+		if (t->sources[i].session == session)
+			return &t->sources[i].sample;
+	return NULL;
+}
+
+static struct activity_program program_of(const struct top_report *t, const struct store_locker *l)
+{
+	const struct activity_sample *sample = find_sample(t, l->session);
 	const struct past_stamp *who = &l->who;
+	const struct fs_str host = sample != NULL ? fs_str_of(sample->host) : who->author;
 	struct activity_program p = {.pid = (uint32_t)l->pid};
 
-	(void)snprintf(p.host, sizeof(p.host), "%.*s", (int)who->author.len, who->author.p);
+	(void)snprintf(p.host, sizeof(p.host), "%.*s", (int)host.len, host.p);
 	(void)snprintf(p.name, sizeof(p.name), "%.*s", (int)who->program.len, who->program.p);
 	(void)snprintf(p.user, sizeof(p.user), "%.*s", (int)who->user.len, who->user.p);
+	return p;
+}
+
+static struct activity_program find_holder(const struct top_report *t, uint64_t ino,
+                                           const struct store_locker *l)
+{
+	const struct activity_sample *sample = find_sample(t, l->session);
+	struct reader r =
+	        sample != NULL ? reader_of(sample->heirs, sample->heirs_len) : reader_of(NULL, 0);
+	struct activity_program p = program_of(t, l);
+	struct activity_row heir;
+
+	while (fields_next_item(&r, &activity_row_fields, &heir)) {
+		if (heir.file.ino != ino)
+			continue;
+		memcpy(p.name, heir.program.name, sizeof(p.name));
+		p.pid = heir.program.pid;
+	}
 	return p;
 }
 
@@ -69,8 +109,9 @@ static void add_lock(struct top_report *t, uint64_t ino, const struct activity_p
 
 	if (takes_lock(t, ino) && store_find_contention(t->store, ino, &c) &&
 	    name_file(t, &l.file, &path)) {
-		l.holder = program_of(&c.holder);
-		l.waiter = c.n_waiting == 0 && refused != NULL ? *refused : program_of(&c.waiter);
+		l.holder = find_holder(t, ino, &c.holder);
+		l.waiter =
+		        c.n_waiting == 0 && refused != NULL ? *refused : program_of(t, &c.waiter);
 		l.is_shared = c.is_shared;
 		l.n_waiting = c.n_waiting;
 		fields_put_item(&t->locks, &activity_lock_fields, &l);
@@ -79,7 +120,7 @@ static void add_lock(struct top_report *t, uint64_t ino, const struct activity_p
 	buf_free(&path);
 }
 
-void top_report_add_awaited_locks(struct top_report *t)
+static void add_awaited_locks(struct top_report *t)
 {
 	struct buf inos = {0};
 	uint64_t ino;
@@ -114,19 +155,20 @@ static void put_rows(struct top_report *t, const struct activity_sample *sample,
 	buf_free(&path);
 }
 
-void top_report_add_sample(struct top_report *t, const struct activity_sample *sample,
-                           uint64_t session)
+static void add_sample(struct top_report *t, const struct top_source *source)
 {
-	struct activity_sample shown = *sample;
+	struct activity_sample shown = source->sample;
 	struct buf rows = {0};
 
 	if (t->samples.len >= TOP_REPORT_BYTES) {
 		t->n_omitted++;
 		return;
 	}
-	put_rows(t, sample, session, &rows);
+	put_rows(t, &source->sample, source->session, &rows);
 	shown.rows = rows.data;
 	shown.rows_len = (uint32_t)rows.len;
+	shown.heirs = NULL;
+	shown.heirs_len = 0;
 	if (t->view != NULL)
 		shown.total = (struct activity_counts){0};
 	if (t->view != NULL && rows.len == 0)
@@ -135,17 +177,21 @@ void top_report_add_sample(struct top_report *t, const struct activity_sample *s
 	buf_free(&rows);
 }
 
-void top_report_end(struct top_report *t, uint64_t applied, struct buf *out)
+void top_report_put(struct store *store, const struct access_view *view,
+                    const struct top_source *sources, size_t n, uint64_t applied, struct buf *out)
 {
-	const struct activity_report report = {.applied = applied,
-	                                       .is_filtered = t->view != NULL,
-	                                       .n_omitted = t->n_omitted,
-	                                       .samples = t->samples.data,
-	                                       .samples_len = (uint32_t)t->samples.len,
-	                                       .locks = t->locks.data,
-	                                       .locks_len = (uint32_t)t->locks.len};
+	struct top_report t = {.store = store, .view = view, .sources = sources, .n_sources = n};
+	struct activity_report report = {.applied = applied, .is_filtered = view != NULL};
 
+	add_awaited_locks(&t); /* first, because the report has only TOP_LOCKS_MAX locks */
+	for (size_t i = 0; i < n; i++)
+		add_sample(&t, &sources[i]);
+	report.n_omitted = t.n_omitted;
+	report.samples = t.samples.data;
+	report.samples_len = (uint32_t)t.samples.len;
+	report.locks = t.locks.data;
+	report.locks_len = (uint32_t)t.locks.len;
 	fields_put(out, &activity_report_fields, &report);
-	buf_free(&t->samples);
-	buf_free(&t->locks);
+	buf_free(&t.samples);
+	buf_free(&t.locks);
 }

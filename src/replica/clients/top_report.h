@@ -10,23 +10,14 @@
 /* With more bytes of samples, a report leaves out the further ones. */
 #define TOP_REPORT_BYTES (4u << 20)
 
-/* Set `store` and `view`, and leave the rest zero. */
-struct top_report {
-	struct store *store;
-	const struct access_view *view; /* the asker's, from store_view_of() */
-
-	struct buf samples, locks;
-	uint32_t n_omitted;
-	uint64_t locked[TOP_LOCKS_MAX]; /* the inodes in `locks` */
-	size_t n_locked;
+/* A sample, and the session of the mount that has made it, or 0. */
+struct top_source {
+	struct activity_sample sample;
+	uint64_t session;
 };
 
-/* Add the locks for which requests wait. Call this first, because the report has only TOP_LOCKS_MAX locks. */
-void top_report_add_awaited_locks(struct top_report *t);
-/* `session` is that of the mount that has made the sample, or 0. */
-void top_report_add_sample(struct top_report *t, const struct activity_sample *sample,
-                           uint64_t session);
-/* Append the encoded struct activity_report to `out`, and free `t`. */
-void top_report_end(struct top_report *t, uint64_t applied, struct buf *out);
+/* Append the encoded struct activity_report to `out`. `view` is the asker's, from store_view_of(). */
+void top_report_put(struct store *store, const struct access_view *view,
+                    const struct top_source *sources, size_t n, uint64_t applied, struct buf *out);
 
 #endif

@@ -8,8 +8,9 @@ import signal
 import sys
 import threading
 
+from clusters import certified
 from etcd_api import api_cluster, prefix
-from harness import Proc, check, equal, limit, program, text_of, wait_for
+from harness import Mount, Proc, check, equal, limit, program, text_of, wait_for
 from limited_rights import User, restricted
 from managed import ManagedCluster
 from tmux import Tmux
@@ -115,6 +116,25 @@ def test_a_program_that_keeps_trying_a_lock_shows_the_holder(env):
 
 
 @limit(90)
+def test_a_script_that_holds_a_lock_is_named_with_its_host_although_hosts_share_a_certificate(env):
+    with env.cluster(n=1, start=False) as cluster, Programs(env) as programs:
+        certified(cluster)
+        for name in "alpha", "beta":
+            cluster.mounts[name] = Mount(cluster.directory, name, ["--cluster", cluster.toml],
+                                         inside=["unshare", "--uts", "sh", "-c", f'hostname {name}; exec "$@"', "sh"])
+        (env.dir / "nightly.sh").write_text('#!/bin/bash\nexec 9>"$1"; flock 9; echo locked; read -t 600 <> <(:)\n')
+        os.chmod(env.dir / "nightly.sh", 0o755)
+        holder = programs.launch([env.dir / "nightly.sh", cluster.mounts["alpha"] / "lock"])
+        wait_for(lambda: "locked" in holder.said(), 20, "the script to get its lock")
+        programs.start("victim", LOCKS, cluster.mounts["beta"] / "lock")
+        [lock] = wait_sample(lambda: sample(cluster), lambda top: top["locks"], "the wanted lock")["locks"]
+        equal([lock["holder"][field] for field in ("host", "program", "pid")], ["alpha", "nightly.sh", holder.pid], "the holder")
+        equal(lock["waiter"]["host"], "beta", "the host of the waiter")
+        hosts = re.findall(r"^(alpha|beta) .* client ", text_of(cluster.ctl("status", "--color")), re.M)
+        equal(hosts, ["alpha", "beta"], "the hosts in the status")
+
+
+@limit(90)
 def test_clients_of_etcds_api_and_raftctl_are_counted(env):
     with api_cluster(env) as cluster, Programs(env) as programs:
         api, ended = cluster.api(cluster.follower()), threading.Event()
@@ -190,6 +210,8 @@ def test_the_screen_refreshes_and_names_stay_text(env):
         tmux.expect(r"^log\d+ ", 30)
         lines = tmux.expect(r"^\\x1b\[2J.*\\n\.conf +\d.* a\\x1b", 30)
         check(lines[0].startswith("1 mount.") and lines[23].startswith("Sorted"), "the screen has scrolled:\n" + "\n".join(lines))
+        tmux.run("resize-window", "-x", "50")
+        tmux.expect(r"^HOST +PROGRAM +PID +READS +COMMITS +WAIT$")
         tmux.keys("q")
         tmux.ended(0)
         equal(sample(cluster, "--sort", "reads", "--count", "1")["files"][0]["key"], name, "the name in JSON")
