@@ -81,6 +81,7 @@ static void put_escaped(struct buf *b, const void *p, size_t n, bool keeps_backs
 		}
 		at++;
 	}
+	*buf_reserve(b, 1) = '\0';
 }
 
 void text_put_escaped(struct buf *b, const void *p, size_t n)

@@ -11,7 +11,8 @@
 
 bool text_is_utf8(const void *p, size_t n);
 /* Append bytes as one line of text that is safe for a terminal. Printable UTF-8 characters are not
- * changed. Backslashes and all other bytes are written as \\, \n, \t, \r or \xNN. */
+ * changed. Backslashes and all other bytes are written as \\, \n, \t, \r or \xNN.
+ * As after buf_printf(), a NUL follows, which b->len does not count. */
 void text_put_escaped(struct buf *b, const void *p, size_t n);
 /* The same for messages: backslashes stay, so that text that is escaped already does not change. */
 void text_put_printable(struct buf *b, const void *p, size_t n);

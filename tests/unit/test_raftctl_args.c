@@ -356,8 +356,9 @@ static void escapes_to(const char *bytes, size_t n, const char *text)
 {
 	struct buf b = {0};
 
+	buf_printf(&b, "%100s", "former contents");
+	buf_clear(&b);
 	text_put_escaped(&b, bytes, n);
-	buf_put_u8(&b, 0);
 	ck_assert_str_eq((const char *)b.data, text);
 	buf_free(&b);
 }

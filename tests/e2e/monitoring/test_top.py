@@ -188,7 +188,8 @@ def test_without_a_quorum_the_waiting_programs_and_the_gaps_are_shown(env):
             frozen.proc.signal(signal.SIGCONT)
         equal((top["mounts"], top["missing_mounts"], top["missing_nodes"]), (1, 1, [1, 2]), "the gaps")
         check(rows(top["programs"], program="logger", key="log"), f"the writer is missing: {top}")
-        check("Missing: node 1 does not answer" in text and "Missing: 1 mount does not answer, on " in text, text)
+        check("Missing: node 1 does not answer" in text, text)
+        check(f"Missing: 1 mount does not answer, on {top['programs'][0]['host']}\n" in text, text)
         cluster.kill(3)
         check("no node responds" in text_of(cluster.ctl("top", "--timeout", "1", code=3)), "the message without nodes")
 
