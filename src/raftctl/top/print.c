@@ -386,7 +386,7 @@ json_t *top_json(const struct top_round *r, size_t rows_max)
 			(void)json_array_append_new(missing_nodes, json_integer((json_int_t)n->id));
 	return json_pack(
 	        "{s:I, s:I, s:o, s:b, s:o, s:o, s:o, s:o}", "mounts", (json_int_t)s->n_mounts,
-	        "missing_mounts", (json_int_t)(count_silent_mounts(s) + s->n_omitted),
+	        "missing_mounts", (json_int_t)count_silent_mounts(s) + s->n_omitted,
 	        "missing_nodes", missing_nodes, "is_filtered", s->is_filtered, "per_second",
 	        rates_json(&s->total), "locks", locks_json(s, rows_max), "programs",
 	        table_json(&s->programs, rows_max), "files", table_json(&s->files, rows_max));

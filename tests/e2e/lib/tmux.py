@@ -12,7 +12,7 @@ class Tmux:
     """A terminal of a given size that runs one program. Each has its own tmux server."""
 
     def __init__(self, directory, columns, lines, argv, locale="C.UTF-8", term=""):
-        self.place = tempfile.mkdtemp(prefix="tmux-") # the path of a socket must be short
+        self.place = tempfile.mkdtemp(prefix="tmux-")  # the path of a socket must be short
         self.socket = self.place + "/s"
         self.env = sanitizer_env(directory, {"LC_ALL": locale, "TERM": "screen-256color"})
         self.env.pop("TMUX", None)
@@ -32,6 +32,7 @@ class Tmux:
     def expect(self, pattern, seconds=10):
         """Wait until a line of the screen matches; return all lines."""
         last = []
+
         def seen():
             last[:] = self.screen()
             return any(re.search(pattern, line) for line in last) and list(last)

@@ -69,7 +69,8 @@ def test_a_reader_a_writer_and_the_holder_of_a_lock_are_named(env):
         writer = programs.start("logger", APPENDS, b / "app/log")
         holder = programs.hold("hog", LOCKS, c / "app/lock")
         waiter = programs.start("victim", LOCKS, a / "app/lock")
-        top = wait_sample(lambda: json.loads(b.ctl("top", "--json")), lambda top: len(top["programs"]) >= 3 and top["locks"], "three programs")
+        top = wait_sample(lambda: json.loads(b.ctl("top", "--json")),
+                          lambda top: len(top["programs"]) >= 3 and top["locks"], "three programs")
         equal((top["mounts"], top["missing_mounts"], top["missing_nodes"], top["is_filtered"]), (3, 0, [], False), "what was counted")
 
         [reads] = rows(top["programs"], host="alpha", program="poller", pid=reader.pid, key="app/config", user="root", via="mount")
