@@ -1,5 +1,5 @@
 #!/bin/sh
-# Install raftfs from the unpacked archive that contains this script, or remove it (docs/start/install.md).
+# Install raftfs from the unpacked archive that contains this script, or remove it (docs/guide/install.md).
 set -eu
 umask 022
 PATH=$PATH:/usr/sbin:/sbin

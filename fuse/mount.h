@@ -137,7 +137,7 @@ void mount_update_available(struct mount *m);
 /* Unmount. Unanswered requests have 2 seconds to end. Calls `stopped` after `m` was freed. */
 void mount_stop(struct mount *m, void (*stopped)(void *ctx), void *ctx);
 
-/* ---- moving the mount to another process (docs/internals/handover.md) ---- */
+/* ---- moving the mount to another process (docs/internals/mount-design.md) ---- */
 
 /* End the notifier of -o notify, because the next process would take its calls for real changes.
  * `done` is called once, perhaps at once, unless mount_stop() comes first. mount_continue() undoes

@@ -55,7 +55,7 @@ static void print_wrapped(const char *prefix, const char *text)
 	(void)printf("%s%s\n", prefix, text);
 }
 
-/* scripts/mount_options_page.py and the completion parse this layout. */
+/* The completion parses this layout. */
 void options_print_help(void)
 {
 	struct buf words = {0};

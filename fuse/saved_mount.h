@@ -1,5 +1,5 @@
 /* What a process must know to continue a mount that another process has made. Later releases read this
- * format (docs/internals/handover.md):
+ * format (docs/internals/mount-design.md):
  *
  *   8 bytes  "raftfsHO"
  *   u32      1, the format

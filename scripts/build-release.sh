@@ -2,7 +2,7 @@
 # Build the programs of earlier releases from git, into build/releases/RELEASE/bin.
 #
 # usage: scripts/build-release.sh [--quick] RELEASE...
-# A RELEASE is a number from the table of releases in docs/operate/upgrades.md, such as 0.4.0, or any commit.
+# A RELEASE is a number from the table of releases in docs/guide/upgrades.md, such as 0.4.0, or any commit.
 # Programs that are there already are not built again.
 # --quick optimizes less. Such programs would distort a benchmark, so a later call without --quick replaces them.
 # RAFTFS_RELEASES names a directory that has them as RELEASE/bin. Then nothing is built.
@@ -31,7 +31,7 @@ for release in "$@"; do
 		continue
 	fi
 	[ -z "${RAFTFS_RELEASES:-}" ] || fail "$tree/bin lacks the programs. To build them, unset RAFTFS_RELEASES"
-	commit=$(awk -v release="$release" '$2 == release && $3 == "|" { print $4 }' docs/operate/upgrades.md)
+	commit=$(awk -v release="$release" '$2 == release && $3 == "|" { print $4 }' docs/guide/upgrades.md)
 	commit=${commit:-$release}
 	git cat-file -e "$commit^{commit}" 2>/dev/null ||
 		fail "this repository does not have the commit $commit. In a shallow clone, run: git fetch --unshallow"

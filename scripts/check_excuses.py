@@ -7,13 +7,20 @@ from collections.abc import Iterator
 from pathlib import Path
 
 TABLE = Path("tests/sim/excuses.def")
-PAGES = {"NO_PROMISE": Path("docs/reference/guarantees.md"), "KNOWN_FAULT": Path("docs/reference/known-problems.md")}
+PAGE = Path("docs/reference/guarantees.md")
+KNOWN_PROBLEMS = "\n## Known problems\n"  # the last section of PAGE
 MARK = "†"  # ends each known problem that a row quotes
 ROW = re.compile(r'^(\w+)\((\w+),\s+".*",\s+(?:"(.*)",\s+)?\d+,', re.M)
 
 
 def plain_text(markdown: str) -> str:
     return " ".join(re.sub(r"\]\([^)]*\)|[\[*`\\]", "", markdown).split())
+
+
+def section_of(kind: str) -> str:
+    """The part of the page that a row of this kind must quote."""
+    promises, _, problems = PAGE.read_text().partition(KNOWN_PROBLEMS)
+    return problems if kind == "KNOWN_FAULT" else promises
 
 
 def find_faults(table: str, code: str) -> Iterator[str]:
@@ -23,10 +30,10 @@ def find_faults(table: str, code: str) -> Iterator[str]:
     for kind, name, quote in rows:
         if not re.search(rf"(EXCUSED\(\s*|&excuse_){name}\b", code):
             yield f"{name}: the simulator does not use this row"
-        if kind in PAGES and (not quote or plain_text(quote) not in plain_text(PAGES[kind].read_text())):
-            yield f"{name}: {PAGES[kind]} does not say '{quote}'"
+        if kind != "MODEL_LIMIT" and (not quote or plain_text(quote) not in plain_text(section_of(kind))):
+            yield f"{name}: {PAGE} does not say '{quote}'"
     known = [plain_text(quote) for kind, _, quote in rows if kind == "KNOWN_FAULT"]
-    for problem in PAGES["KNOWN_FAULT"].read_text().split("\n* ")[1:]:
+    for problem in section_of("KNOWN_FAULT").split("\n* ")[1:]:
         text = plain_text(problem)
         has_row = any(quote in text for quote in known)
         if MARK in text and not has_row:

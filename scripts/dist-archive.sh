@@ -45,7 +45,7 @@ add_licenses
 install -m 0644 cluster.toml LICENSE "$top/"
 install contrib/install.sh "$top/"
 install contrib/install.sh "$top/share/raftfs/"
-ln -s share/doc/raftfs/start/install.md "$top/INSTALL.md"
+ln -s share/doc/raftfs/guide/install.md "$top/INSTALL.md"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -czf "$top.tar.gz" "$name"
 mkdir -p "$out"
 mv "$top.tar.gz" "$out/"

@@ -2,7 +2,7 @@
 # Install the programs that `make test-programs` runs, unless DIRECTORY/bin has them.
 #
 # usage: scripts/etcd-programs.sh DIRECTORY
-# docs/reference/etcd.md names these versions.
+# docs/guide/etcd.md names these versions.
 set -eu
 
 dir=${1:?usage: scripts/etcd-programs.sh DIRECTORY}

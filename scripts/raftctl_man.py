@@ -3,8 +3,7 @@
 
 usage: scripts/raftctl_man.py RAFTCTL PAGE
 
-Replaces the lines of PAGE between BEGIN and END. If PAGE is Markdown, its last section becomes the list of commands.
-`make man` calls this.
+Replaces the lines of PAGE between BEGIN and END. `make man` calls this.
 """
 
 import re
@@ -14,7 +13,6 @@ from pathlib import Path
 
 BEGIN = '.\\" BEGIN: `make man` writes these lines from the table of commands in src/raftctl/.\n'
 END = '.\\" END\n'
-LAST_SECTION = "## Commands\n\n<!-- `make man` writes the rest of this page -->\n\n"
 
 # roff would interpret these characters, or print a typographic form that a shell does not understand.
 ESCAPES = str.maketrans({"\\": r"\e", "-": r"\-", "'": r"\(aq", "`": r"\(ga", '"': r"\(dq", "~": r"\(ti", "^": r"\(ha"})
@@ -76,10 +74,6 @@ def main() -> None:
     if len(sys.argv) != 3:
         sys.exit(__doc__)
     page = Path(sys.argv[2])
-    if page.suffix == ".md":
-        commands, _ = read_commands_and_options(sys.argv[1])
-        page.write_text(f"{page.read_text().partition(LAST_SECTION)[0]}{LAST_SECTION}```\n{commands}\n```\n")
-        return
     before, _, rest = page.read_text().partition(BEGIN)
     _, end, after = rest.partition(END)
     if not end:

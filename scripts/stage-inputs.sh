@@ -21,17 +21,17 @@ esac
 # The pages whose examples the stage runs. Only their headings, code blocks and the lines in `runs` count.
 runs='^(#|    )'
 case $target in
-test-readme | test-archive) examples=(README.md docs/start/failover.md) ;;
-test-recipes) examples=(docs/use/recipes.md docs/start/configuration.md) ;;
-test-programs) examples=(docs/use/etcd.md) ;;
-test-s3) examples=(docs/operate/backups.md) ;;
-test-deb) examples=(docs/use/services.md) ;;
-test-containers) examples=(docs/use/containers.md) ;;
-test-platforms) examples=(docs/use/containers.md docs/operate/{security,monitoring,file-systems}.md) runs+='|zfs create' ;;
-test-web) examples=(docs/reference/alarms.md) runs='^\|' ;;
-known-bugs) examples=(docs/internals/known-bugs.md) runs='^\|' ;;
-heavy | test-rest) examples=(docs/reference/causes.md) runs='^\|' ;;
-test-*upgrade | test-systemd | bench-release) examples=(docs/operate/upgrades.md) runs='^\| [0-9]' ;;
+test-readme | test-archive) examples=(README.md docs/guide/install.md) ;;
+test-recipes) examples=(examples/recipes/README.md docs/guide/deploy.md) ;;
+test-programs) examples=(docs/guide/etcd.md) ;;
+test-s3) examples=(docs/guide/backups.md) ;;
+test-deb) examples=(docs/guide/mount.md) ;;
+test-containers) examples=(docs/guide/containers.md) ;;
+test-platforms) examples=(docs/guide/containers.md docs/guide/{security,monitoring,disks}.md) runs+='|zfs create' ;;
+test-web) examples=(docs/reference/alerts.md) runs='^\|' ;;
+known-bugs) examples=(tests/mutants/README.md) runs='^\|' ;;
+heavy | test-rest) examples=(docs/reference/alerts.md) runs='^\|' ;;
+test-*upgrade | test-systemd | bench-release) examples=(docs/guide/upgrades.md) runs='^\| [0-9]' ;;
 *) examples=() ;;
 esac
 

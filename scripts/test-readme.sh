@@ -19,7 +19,7 @@ user=${1:-root} suite='' archive='' shell=bash network=()
 # They start in a fresh checkout, and one more command checks the result of the undo.
 commands() {
 	echo 'git clone /srv/raftfs.git raftfs && cd raftfs'
-	awk -v RS= '/(^|\n)    make up/' README.md docs/start/failover.md | cut -c5- |
+	awk -v RS= '/(^|\n)    make up/' README.md docs/guide/install.md | cut -c5- |
 		sed 's/[[:space:]]*#.*//; /undo app$/a cat mnt/app/port'
 }
 
@@ -58,7 +58,7 @@ make() {
 END
 }
 
-# Print shell functions that replace the checkout with the archive, as docs/start/install.md does.
+# Print shell functions that replace the checkout with the archive, as docs/guide/install.md does.
 with_archive() {
 	cat <<'END'
 ip link set lo up

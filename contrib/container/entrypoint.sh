@@ -1,6 +1,6 @@
 #!/bin/sh
 # The first process of the container image. It turns its arguments and its environment into a command, and
-# replaces itself with that command. See docs/use/containers.md.
+# replaces itself with that command. See docs/guide/containers.md.
 set -euf
 
 usage() {

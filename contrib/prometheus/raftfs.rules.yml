@@ -1,5 +1,5 @@
 # Prometheus alerting rules for raftfs. Each cluster needs its own job, whose name begins with "raftfs".
-# docs/operate/monitoring.md shows the settings for prometheus.yml, and docs/reference/alarms.md lists the same alerts.
+# docs/guide/monitoring.md shows the settings for prometheus.yml, and docs/reference/alerts.md lists the same alerts.
 groups:
   - name: raftfs
     rules:

@@ -1,4 +1,4 @@
-# Three nodes on one machine, to try raftfs. See docs/use/containers.md.
+# Three nodes on one machine, to try raftfs. See docs/guide/containers.md.
 #
 #   docker compose up -d
 #   docker compose exec node1 raftctl status

@@ -1,5 +1,5 @@
 # A pod that gets the directory "app" of the cluster. Each host that may run the pod mounts raftfs at
-# /srv/shared/raft. See docs/use/containers.md.
+# /srv/shared/raft. See docs/guide/containers.md.
 apiVersion: v1
 kind: PersistentVolume
 metadata:

@@ -1,4 +1,4 @@
-/* Hands the mount over to a new raftfs process, and keeps serving it if that fails (docs/internals/handover.md). */
+/* Hands the mount over to a new raftfs process, and keeps serving it if that fails (docs/internals/mount-design.md). */
 #include "predecessor.h"
 
 #include <errno.h>

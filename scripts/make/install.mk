@@ -23,7 +23,7 @@ INSTALL_DATA := install -m 0644
 
 OWN_DIRS    := BINDIR MANDIR DOCDIR SHAREDIR RULESDIR COMPDIR ZSHDIR FISHDIR
 SYSTEM_DIRS := HELPERDIR UNITDIR USERSDIR TMPDIR_D
-DOC_TOPICS  := start use operate reference internals
+DOC_TOPICS  := guide reference internals
 UNITS       := raftd@.service raftfs@.service raftfs-sync@.service raftfs-sync-prepare@.service raftfs-backup.service raftfs-backup.timer
 
 # dash and zsh pass PREFIX=~/.local without expanding the ~.

@@ -30,7 +30,7 @@ mutants sim-mutants: deps-test
 mutants-apply: deps-test
 	@tests/mutants/apply.sh
 
-## known-bugs: does each scenario of docs/internals/known-bugs.md fail with the bug that it is named after?
+## known-bugs: does each scenario of tests/mutants/README.md fail with the bug that it is named after?
 known-bugs: deps-test
 	@$(MAKE) $(PARALLEL) check-programs
 	@B='$(B)' tests/mutants/known-bugs.sh $(BUG)

@@ -52,7 +52,7 @@ test-arm64: archive-arm64
 	@scripts/test-arm64-guest.sh $(call archive_of,arm64) $(GUEST_UNIT:%=build/static-arm64/tests/%)
 	@B=build/static-arm64 EMULATOR=qemu-aarch64-static CK_TIMEOUT_MULTIPLIER=10 SIM_SEEDS=1..10 tests/run.py unit sim
 
-## test-containers: the image and the examples of docs/use/containers.md, with Podman (needs root and the network)
+## test-containers: the image and the examples of docs/guide/containers.md, with Podman (needs root and the network)
 test-containers: archive-$(NATIVE)
 	@scripts/deps.sh test containers
 	@scripts/dist-image.sh $(call archive_of,$(NATIVE)) $(DIST)

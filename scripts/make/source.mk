@@ -18,11 +18,9 @@ format:
 	@scripts/deps.sh lint
 	@scripts/lint.py --format
 
-## man: write raftctl's commands and the mount's options into the manual, from their --help texts
+## man: write raftctl's commands into its manual page, from their --help texts
 man: all
 	scripts/raftctl_man.py $(BIN)/raftctl docs/man/raftctl.1
-	scripts/raftctl_man.py $(BIN)/raftctl docs/reference/raftctl.md
-	scripts/mount_options_page.py $(BIN)/raftfs docs/reference/mount-options.md
 
 ## picture: README's picture of the status page, from a temporary cluster (installs chromium; needs root)
 picture: all deps-test

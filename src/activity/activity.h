@@ -1,4 +1,4 @@
-/* The data behind `raftctl top`: which program does how much with which file (docs/internals/top.md).
+/* The data behind `raftctl top`: which program does how much with which file (docs/internals/tools.md).
  *
  *   tally.h     counts in a mount or a node, and makes a sample
  *   summary.h   merges the reports of all nodes into the tables that the user sees

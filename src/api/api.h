@@ -1,4 +1,4 @@
-/* Serves etcd's v3 API with gRPC and as JSON over HTTP, as a part of a node (docs/reference/api.md).
+/* Serves etcd's v3 API with gRPC and as JSON over HTTP, as a part of a node (docs/reference/etcd-api.md).
  *
  * Each folder is a layer. transport/ and methods/ do not know each other: they meet in exchange/.
  *

@@ -1,4 +1,4 @@
-/* Backups of a cluster (docs/operate/backups.md). A backup is one file in the format of datadir/backup_file.h, which may
+/* Backups of a cluster (docs/guide/backups.md). A backup is one file in the format of datadir/backup_file.h, which may
  * be encrypted. This folder creates, finds and opens such files. host/backups/ builds a host's daily backups on it.
  *
  * Creating a backup has three stages:

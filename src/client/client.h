@@ -94,7 +94,7 @@ struct client_opts {
 	 * with RFS_ESESSION. Other changes are sent again in a new session. May be NULL. */
 	void (*on_session_lost)(void *ctx, uint64_t session);
 	/* If this is not NULL, the client resumes a session that the nodes have suspended, and calls this function instead
-	 * of on_session_lost (docs/internals/outages.md). Before that, each change gets its real result, or
+	 * of on_session_lost (docs/internals/mount-design.md). Before that, each change gets its real result, or
 	 * RFS_ENOQUORUM if it was not made. Lock requests end with RFS_ESESSION. The session has a new id afterwards.
 	 * `locks` lists the locks that it still holds, as struct fs_lock, and is borrowed during the call. */
 	void (*on_session_resumed)(void *ctx, struct reader locks);

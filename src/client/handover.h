@@ -1,4 +1,4 @@
-/* Moves the session of a client to a client in another process (docs/internals/handover.md).
+/* Moves the session of a client to a client in another process (docs/internals/mount-design.md).
  *
  * The saved state contains the session, all unfinished changes, and the locks that the client granted locally, without
  * waiting for the cluster. The new client resends the changes with their sequence numbers, as after a lost connection,

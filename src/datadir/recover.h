@@ -1,5 +1,5 @@
 /* Rewrites the directory of a stopped node, the *survivor*, so that the cluster continues with fewer members after a
- * majority was lost (docs/operate/lost-majority.md). Call the functions in the order of this file.
+ * majority was lost (docs/guide/recovery.md). Call the functions in the order of this file.
  *
  * If root calls them, they access the files as the owner of the directory. */
 #ifndef RFS_DATADIR_RECOVER_H

@@ -1,4 +1,4 @@
-/* Requests and results of etcd's API, as the operations FS_OP_ETCD_* contain them (docs/reference/api.md).
+/* Requests and results of etcd's API, as the operations FS_OP_ETCD_* contain them (docs/reference/etcd-api.md).
  *
  * The names of regular files are keys. A request is a list of steps. Its first step is a RANGE, a
  * PUT, a DELETE or a TXN. The steps that belong to a TXN follow it: its comparisons, then the steps

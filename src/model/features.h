@@ -39,7 +39,7 @@ enum cluster_feature {
 	 * index. */
 	FEATURE_ANCESTRY = FS_VERSION_1_2,
 
-	/* A silent session is suspended, and its client can resume it (docs/internals/outages.md). */
+	/* A silent session is suspended, and its client can resume it (docs/internals/mount-design.md). */
 	FEATURE_SUSPENSION = FS_VERSION_1_3,
 	FEATURE_NAMED_CHANGES = FS_VERSION_1_3, /* FS_F_NAMED */
 	/* FS_F_HELD. It is safe because each leader confirms its term before it expires a session. */

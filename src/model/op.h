@@ -26,7 +26,7 @@
 #define FS_XATTR_SPELLING "user.raft.spelling"
 #define FS_XATTR_KEY      "user.raft.key" /* the whole key of a file in the table of keys */
 
-/* Extended attributes that make a regular file vanish (docs/use/owners.md). Removing them undoes that.
+/* Extended attributes that make a regular file vanish (docs/guide/locks.md). Removing them undoes that.
  *
  * Setting FS_XATTR_OWNER to "open" makes the client's session the owner, also if the file had
  * another one. Reading it returns "session ID" or "lease ID". FS_XATTR_TTL is a number of seconds.
@@ -51,7 +51,7 @@ enum fs_op_kind {
 	FS_OP_SESSION_OPEN = 1,
 	FS_OP_SESSION_CLOSE = 2,
 	/* End the session of a client that was silent too long. With the flag SUSPEND, it is only suspended
-	 * (docs/internals/outages.md). With TMPFILE too, it also keeps its files without a name. */
+	 * (docs/internals/mount-design.md). With TMPFILE too, it also keeps its files without a name. */
 	FS_OP_SESSION_EXPIRE = 3,
 	/* Create a file, directory, symbolic link, device, fifo or socket. If a regular file with
 	 * this name exists, it is returned unchanged, but with the flag EXCL this is an error. With
@@ -363,7 +363,7 @@ enum fs_op_flag {
 	 * exclusively after lock_token. */
 	FS_F_COVER = 1u << 25,
 	/* ETCD_LEASE: the sender holds a lock, and uses the answer only before its present deadline. So a new
-	 * leader may answer before its first commit (docs/internals/links.md). */
+	 * leader may answer before its first commit (docs/internals/consensus.md). */
 	FS_F_HELD = 1u << 26,
 	FS_F_EACH = 1u << 27,  /* for PAST_CHANGES and READDIR */
 	/* RENAME: the session that owns the replaced file becomes the owner of the moved one, which

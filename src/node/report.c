@@ -1,6 +1,6 @@
 /* The metrics for Prometheus. Names of counters end with _total.
  * Those that another output shows too are described in src/status/.
- * docs/reference/alarms.md says which metrics need alerts. */
+ * docs/reference/alerts.md says which metrics need alerts. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>

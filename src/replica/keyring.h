@@ -1,5 +1,5 @@
 /* The functions through which a replica uses keys and certificates, in a cluster that issues its own certificates
- * (docs/operate/certificates.md). They create keys, sign, store files and close connections. src/node/keyring.c
+ * (docs/guide/security.md). They create keys, sign, store files and close connections. src/node/keyring.c
  * implements them for a real node. The replica only decides when to call them (trust.h, registrar.h,
  * roster_requests.h).
  *

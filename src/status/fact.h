@@ -42,7 +42,7 @@ struct fact_value fact_message(const char *text);
 struct fact_value fact_list(json_t *list);
 
 /* A status value with its name in each output. If a name is NULL, that output omits the value. A released name must
- * never change (docs/reference/promises.md). */
+ * never change (docs/guide/upgrades.md). */
 struct fact {
 	struct fact_value value;
 	const char *ctl;  /* name in raftctl's JSON and tables; "a.b" is member b of the object a */

@@ -291,7 +291,7 @@ uint64_t store_session_of_lease(const struct store *s, uint64_t lease); /* 0: th
 uint64_t store_session_timeout_ms(const struct store *s, uint64_t id);  /* 0: it is not open */
 
 /* A suspended session is not open, so the functions above ignore it. It keeps its stored replies, and the locks that no
- * other client has wanted (docs/internals/outages.md). */
+ * other client has wanted (docs/internals/mount-design.md). */
 enum store_suspension {
 	STORE_NOT_SUSPENDED,
 	STORE_SUSPENDED,

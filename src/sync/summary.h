@@ -1,5 +1,5 @@
 /* The status of a rollout as it is shown to users. `raftctl rollout`, `deploy --wait`, `status`, `doctor` and the
- * metrics all use these functions. docs/reference/values.md explains the results and the states. */
+ * metrics all use these functions. docs/reference/errors.md explains the results and the states. */
 #ifndef RFS_SYNC_SUMMARY_H
 #define RFS_SYNC_SUMMARY_H
 
@@ -9,7 +9,7 @@
 #define SYNC_STALL_S  600u  /* a rollout is stalled after this many seconds without any activity */
 #define SYNC_DIRS_MAX 4096u /* sync_find_boards() lists at most this many directories */
 
-/* The status of one host in the rollout of the current version of the synced directory. docs/reference/values.md
+/* The status of one host in the rollout of the current version of the synced directory. docs/reference/errors.md
  * explains each value. */
 enum sync_result {
 	SYNC_HOST_OK,

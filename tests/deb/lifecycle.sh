@@ -41,7 +41,7 @@ say "all hosts reboot, and one comes up alone"
 invite 1 "raftctl token"
 must 4 "$next --mount-only"
 eventually 4 'grep -rq blue /var/lib/raftfs/saved'
-awk '/^    \[Unit\]/ { on = 1 } on && /^[^ ]/ { exit } on { print substr($0, 5) }' docs/use/services.md |
+awk '/^    \[Unit\]/ { on = 1 } on && /^[^ ]/ { exit } on { print substr($0, 5) }' docs/guide/mount.md |
 	sed 's|^ExecStart=.*|ExecStart=/bin/cp /mnt/raft/color /run/color|; /^Restart=/d' >"${roots[1]}/etc/systemd/system/app.service"
 must 1 'systemctl -q enable app'
 for n in 4 3 2 1; do stop $n; done

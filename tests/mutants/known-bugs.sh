@@ -1,5 +1,5 @@
 #!/bin/bash
-# Tests the table in docs/internals/known-bugs.md: each row names a test, and a patch that puts a bug into raftfs.
+# Tests the table in tests/mutants/README.md: each row names a test, and a patch that puts a bug into raftfs.
 #
 # usage: tests/mutants/known-bugs.sh --check     checks that all tests and patches exist and are in the table
 #        tests/mutants/known-bugs.sh [PATTERN]   applies each patch, and checks that its test then fails
@@ -7,7 +7,7 @@
 # environment: B (build/release)
 set -u
 cd "$(dirname "$0")/../.." || exit 2
-B=${B:-build/release} table=docs/internals/known-bugs.md
+B=${B:-build/release} table=tests/mutants/README.md
 work=$B/known-bugs
 passed=0 failed=0
 

@@ -1,4 +1,4 @@
-/* Simulates a cluster that manages its own certificates (docs/operate/certificates.md), in simulations with the setting
+/* Simulates a cluster that manages its own certificates (docs/guide/security.md), in simulations with the setting
  * `certs`. As after `raftctl init`, the cluster begins with one node, and the other founders join with tokens. A node
  * can only reach nodes that trust it. With the setting `errand_every_us`, hosts keep joining, and are removed and
  * revoked. An *errand* is a short list of requests to the leader, and the *roster* is the cluster's list of

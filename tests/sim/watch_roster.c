@@ -1,4 +1,4 @@
-/* Checks the rules of docs/operate/certificates.md: which hosts get onto the roster of certificates, which are removed
+/* Checks the rules of docs/guide/security.md: which hosts get onto the roster of certificates, which are removed
  * from it, and which get certificates and the authority's key. After the last fault, all hosts must agree. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* A model of what happens to the locks of a suspended session (docs/internals/outages.md). It covers all loads.
+/* A model of what happens to the locks of a suspended session (docs/internals/mount-design.md). It covers all loads.
  *
  * A suspended lock is *contested* once another session holds a conflicting lock, the file changes, or an administrator
  * breaks the file's locks. The heir of the session must get exactly the locks of the files without a contested lock. */

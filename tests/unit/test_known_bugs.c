@@ -1,5 +1,5 @@
 /* Tests that raftfs does not have certain bugs of other systems. This file is about storage; most
- * tests about consensus are in tests/golden/. docs/internals/known-bugs.md lists all of them. */
+ * tests about consensus are in tests/golden/. tests/mutants/README.md lists all of them. */
 #include "store_kit.h"
 #include "../../src/store/snapshot.h"
 #include "../support/walkit.h"

@@ -1,4 +1,4 @@
-/* The words that releases print for each state, and that scripts compare (docs/reference/values.md). Add lines, but never
+/* The words that releases print for each state, and that scripts compare (docs/reference/errors.md). Add lines, but never
  * change or remove one. tests/e2e/lib/interface_states.py checks the common states with real nodes. */
 #include <check.h>
 #include <errno.h>

@@ -15,7 +15,7 @@ static enum access_level level_of(const char *who, const char *path)
 
 #define HAS(who, level, path) ck_assert_int_eq(level_of(who, path), ACCESS_##level)
 
-/* Create the files, groups and access rules of the example in docs/operate/rights.md. */
+/* Create the files, groups and access rules of the example in docs/guide/access.md. */
 static void restrict_as_in_manual(void)
 {
 	OK(put("web/index", "hello"));

@@ -1,4 +1,4 @@
-/* Passes unanswered requests to the new process in a handover (docs/internals/handover.md).
+/* Passes unanswered requests to the new process in a handover (docs/internals/mount-design.md).
  *
  * The new process starts each request again. It rebuilds a request from the kernel out of the saved FUSE message
  * (messages.h). A request that the mount started itself is rebuilt from its saved operation.

@@ -1,4 +1,4 @@
-/* Saves and loads a mount's state, so that another raftfs process can continue the mount (docs/internals/handover.md).
+/* Saves and loads a mount's state, so that another raftfs process can continue the mount (docs/internals/mount-design.md).
  * The state includes the open files, the locks and the session with the cluster. records.h describes the format. */
 #ifndef RFS_FUSE_SAVED_CORE_H
 #define RFS_FUSE_SAVED_CORE_H

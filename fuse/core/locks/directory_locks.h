@@ -5,7 +5,7 @@
  * the lock: it takes the same lock in the cluster. The holder's requests wait for that. They wait at most for the time
  * of -o timeout= if another host has the lock, because the kernel blocks the directory for other programs meanwhile.
  *
- * These functions decide. ops/directory_mirrors.c sends the requests. docs/internals/directory-locks.md gives the
+ * These functions decide. ops/directory_mirrors.c sends the requests. docs/internals/mount-design.md gives the
  * reasons. */
 #ifndef RFS_FUSE_DIRECTORY_LOCKS_H
 #define RFS_FUSE_DIRECTORY_LOCKS_H

@@ -1,4 +1,4 @@
-/* Files that vanish with their last descriptor on this mount (docs/use/owners.md).
+/* Files that vanish with their last descriptor on this mount (docs/guide/locks.md).
  *
  * After the last close, the mount sends FS_OP_REMOVE_OWNED. This request has no deadline, so it
  * outlasts an outage. It waits for earlier changes of the file, because they may set the owner.

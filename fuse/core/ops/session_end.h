@@ -1,4 +1,4 @@
-/* What a mount does when its session has ended, or continues after a suspension (docs/internals/outages.md). */
+/* What a mount does when its session has ended, or continues after a suspension (docs/internals/mount-design.md). */
 #ifndef RFS_FUSE_SESSION_END_H
 #define RFS_FUSE_SESSION_END_H
 

@@ -1,4 +1,4 @@
-/* Decides what happens to a request that cannot go to the cluster now (docs/internals/outages.md). Without a quorum, a
+/* Decides what happens to a request that cannot go to the cluster now (docs/internals/mount-design.md). Without a quorum, a
  * read goes to this host's own data, a patient request waits (outage.h), and any other request fails. These functions
  * only decide. request.c sends and ends the requests. */
 #ifndef RFS_FUSE_DETOURS_H

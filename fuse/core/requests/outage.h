@@ -1,4 +1,4 @@
-/* Decides which calls wait through an outage, and for how long (docs/internals/outages.md).
+/* Decides which calls wait through an outage, and for how long (docs/internals/mount-design.md).
  *
  * A *patient* request waits until the outage has lasted for mount_options.outage_ms. That time belongs to the outage, so
  * a program that makes many calls waits only once. Afterwards the request fails like any other. These are patient:

@@ -1,4 +1,4 @@
-/* Counts the requests of each program and file, while somebody runs `raftctl top` (docs/internals/top.md). At other times,
+/* Counts the requests of each program and file, while somebody runs `raftctl top` (docs/internals/tools.md). At other times,
  * m->usage is NULL, and a request costs only that test. */
 #ifndef RFS_FUSE_USAGE_H
 #define RFS_FUSE_USAGE_H

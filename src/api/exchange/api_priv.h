@@ -44,7 +44,7 @@ struct api {
 	struct api_opts opts;
 	uv_timer_t wake;
 	unsigned refs; /* the API is freed when all these handles and clients are closed */
-	/* docs/internals/api-memory.md explains these. */
+	/* docs/internals/api-design.md explains these. */
 	struct budget requests; /* large requests */
 	struct budget buffers;  /* small requests and answers */
 	struct budget answers;  /* large messages of streams, and the send queues of connections */

@@ -3,7 +3,7 @@
  *
  * The size of a read's result is not known in advance, so a read first runs with a small limit. If the result is too
  * large, or its memory budget is full, the read waits for free memory in the budget of the next larger size, and runs
- * again (docs/internals/api-memory.md). Large reads run one at a time. Their results omit most values, which are
+ * again (docs/internals/api-design.md). Large reads run one at a time. Their results omit most values, which are
  * *deferred*: they are fetched from the replica while the answer is sent. */
 #include "call_priv.h"
 

@@ -5,7 +5,7 @@
 #include "../../config/config.h"
 #include "../../model/op.h"
 
-/* Set in `op` the mode and the owner of the files that it creates (docs/operate/security.md). `op` is an
+/* Set in `op` the mode and the owner of the files that it creates (docs/guide/security.md). `op` is an
  * FS_OP_ETCD_CHANGE that already has its steps.
  *
  * The values travel in the operation, because applying a log entry must not depend on a node's settings. The mode stays

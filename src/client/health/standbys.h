@@ -1,5 +1,5 @@
 /* Uses the nodes' status replies to find how far each standby lags, and which standbys would become the voters in a
- * takeover or a switchover (docs/internals/sites.md). */
+ * takeover or a switchover (docs/internals/splits.md). */
 #ifndef RFS_CLIENT_HEALTH_STANDBYS_H
 #define RFS_CLIENT_HEALTH_STANDBYS_H
 

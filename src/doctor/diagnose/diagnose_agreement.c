@@ -1,5 +1,5 @@
 /* Reports nodes whose data has diverged from that of the others, and nodes that were rolled back to an old disk image
- * (docs/reference/recovery.md).
+ * (docs/guide/recovery.md).
  *
  * A divergence has two *sides*: the diverged node, and the nodes that it disagrees with. Only the user can know which
  * side has the right data. So the advice first backs up both sides, and then shows how to continue with either. Its

@@ -35,7 +35,7 @@ static void report_snapper(struct report *r, const struct node_facts *node)
 	        r, STEP_FIX,
 	        SHELL_LINE("btrfs", "subvolume", "list", "-s", shell_path(node->data_dir).text),
 	        "lists the snapshots. Move the data to its own subvolume, as described in "
-	        "operate/file-systems.md in the manual");
+	        "guide/disks.md in the manual");
 }
 
 void diagnose_file_system(struct diagnosis *d, const struct node_facts *node)

@@ -1,4 +1,4 @@
-/* The daily backups of a host with a node (docs/operate/backups.md). A systemd timer, or the supervisor process of
+/* The daily backups of a host with a node (docs/guide/backups.md). A systemd timer, or the supervisor process of
  * --foreground, runs `raftctl backups now` (host_backup_job.h). */
 #ifndef RFS_HOST_BACKUPS_HOST_BACKUPS_H
 #define RFS_HOST_BACKUPS_HOST_BACKUPS_H

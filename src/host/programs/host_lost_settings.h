@@ -1,4 +1,4 @@
-/* Helps a host that has lost its settings, but not its data directory (docs/reference/recovery.md).
+/* Helps a host that has lost its settings, but not its data directory (docs/guide/recovery.md).
  *
  * The settings are host.json, the cluster file and the settings of the backups. The data directory has a copy of each.
  * If the copies are missing too, the host's identity can still be derived from its certificate, its list of the

@@ -1,5 +1,5 @@
 /* recover DATA-DIR: begin a new epoch with fewer members in the data directory of a stopped node,
- * after a majority was lost (docs/operate/lost-majority.md). */
+ * after a majority was lost (docs/guide/recovery.md). */
 #include "../../sites/sites.h"
 #include "../core/command.h"
 
@@ -37,7 +37,7 @@ static const char details[] =
         "  3. Choose the node with the highest term, then the highest entry. Run the second\n"
         "     command above on that node only.\n"
         "\n"
-        "docs/operate/lost-majority.md explains each step. If the members never changed, the command also\n"
+        "docs/guide/recovery.md explains each step. If the members never changed, the command also\n"
         "needs the cluster file (--cluster FILE).\n"
         "\n"
         "Exit codes: 0 done; 1 not done (not confirmed, a majority is running, damaged, no\n"

@@ -1,4 +1,4 @@
-/* Reads the file of `raftctl sync --settings`: lines of the form "name = value" (docs/reference/sync.md). */
+/* Reads the file of `raftctl sync --settings`: lines of the form "name = value" (docs/guide/rollouts.md). */
 #ifndef RFS_RAFTCTL_SYNC_SETTINGS_FILE_H
 #define RFS_RAFTCTL_SYNC_SETTINGS_FILE_H
 

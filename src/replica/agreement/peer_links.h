@@ -1,4 +1,4 @@
-/* Monitors the network links from this node to the other members (docs/internals/links.md).
+/* Monitors the network links from this node to the other members (docs/internals/consensus.md).
  *
  * This module probes each link with full-size packets, and replaces a connection that is stuck. A slow or lossy link
  * can be silent for longer than a good one, although it works. That extra time is the link's *slack*, and this module

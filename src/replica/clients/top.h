@@ -1,4 +1,4 @@
-/* Answers `raftctl top` (docs/internals/top.md).
+/* Answers `raftctl top` (docs/internals/tools.md).
  *
  * Each question begins a *round*: the node asks its mounts for their samples, and answers when all have sent one, or after
  * ACTIVITY_ANSWER_MS. Questions that arrive meanwhile share the round. The node itself counts for the clients that do

@@ -1,4 +1,4 @@
-/* Restricts the messages between a witness and the other nodes (docs/internals/witness.md).
+/* Restricts the messages between a witness and the other nodes (docs/internals/consensus.md).
  *
  * A witness is a node that votes, but whose state machine stays empty. In place of each command it gets an entry of the
  * kind RAFT_ENTRY_WITHHELD, and its Raft snapshots have only the members and the protocol version. */

@@ -93,7 +93,7 @@ static int name_way_out(const struct repair *rp, const char *why, struct rfs_err
 	        has_whole_log ? REPAIR_WHOLE_LOG ": rename the directory \"store\" in its "
 	                                         "data directory, and start the node again"
 	                      : "If no intact store is left, restore a backup, or copy the "
-	                        "remaining files: see 'raftctl doctor' and operate/disks.md");
+	                        "remaining files: see 'raftctl doctor' and guide/disks.md");
 	if (err != NULL)
 		err->repair_failure = has_whole_log ? REPAIR_HAS_WHOLE_LOG : REPAIR_NEEDS_COPY;
 	return RFS_ECORRUPT;

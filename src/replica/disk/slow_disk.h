@@ -6,7 +6,7 @@
  * network and the load of the event loop do not influence it.
  *
  * Syncs are also slow if the log's thread waits for a processor. That delays writes just as much, so the node decides
- * the same, but names the other cause. docs/operate/disks.md has the rules for users. */
+ * the same, but names the other cause. docs/guide/disks.md has the rules for users. */
 #ifndef RFS_REPLICA_SLOW_DISK_H
 #define RFS_REPLICA_SLOW_DISK_H
 

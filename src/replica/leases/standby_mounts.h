@@ -1,6 +1,6 @@
 /* Mounts on the host of a standby get no cache lease, so that writes never have to wait for these mounts to drop cached
  * data. The leader recognizes such a mount by the standby's certificate, which the mount uses. See
- * docs/internals/sites.md. */
+ * docs/internals/splits.md. */
 #ifndef RFS_REPLICA_STANDBY_MOUNTS_H
 #define RFS_REPLICA_STANDBY_MOUNTS_H
 

@@ -1,4 +1,4 @@
-/* Decides how long the cluster keeps a suspended session for its client's return (docs/internals/outages.md). A new
+/* Decides how long the cluster keeps a suspended session for its client's return (docs/internals/mount-design.md). A new
  * leader begins these times again. */
 #ifndef RFS_REPLICA_SUSPENSIONS_H
 #define RFS_REPLICA_SUSPENSIONS_H

@@ -1,4 +1,4 @@
-/* Executes the requests of `raftctl switchover`, `takeover` and `prefer`. docs/internals/sites.md explains the design.
+/* Executes the requests of `raftctl switchover`, `takeover` and `prefer`. docs/internals/splits.md explains the design.
  *
  * Each request names the desired result, so a client that got no reply can safely retry it. */
 #ifndef RFS_REPLICA_SITE_REQUESTS_H

@@ -1,5 +1,5 @@
 /* A *sorted directory* also stores its names in a trie, so that reading a range of keys visits only the names
- * in that range (docs/internals/ranges.md). From FS_VERSION_0_3 on, the store sorts the table of keys, and each
+ * in that range (docs/internals/api-design.md). From FS_VERSION_0_3 on, the store sorts the table of keys, and each
  * large directory in which a change has searched a range. Sorting takes many log entries, each of which does
  * one step.
  *

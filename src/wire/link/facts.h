@@ -1,5 +1,5 @@
 /* The measurements of one connection at one moment. The files in this directory make raftfs work on degraded links, and
- * do no I/O. docs/internals/links.md explains the design.
+ * do no I/O. docs/internals/consensus.md explains the design.
  *
  *   pacer.h    sends frames in pieces, no faster than the other end receives them
  *   backlog.h  queues the unsent frames, and chooses which one to send next

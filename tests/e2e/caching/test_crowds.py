@@ -1,4 +1,4 @@
-"""A leader with many clients: mounts reduce their load on it, and keep their caches and locks (docs/internals/fleets.md)."""
+"""A leader with many clients: mounts reduce their load on it, and keep their caches and locks (docs/internals/leases.md)."""
 
 import contextlib
 import socket

@@ -1,4 +1,4 @@
-"""Everyday commands have a budget of round trips (docs/use/mount.md, "What a command costs")."""
+"""Everyday commands have a budget of round trips (docs/guide/mount.md, "What a command costs")."""
 
 import os
 import random

@@ -1,5 +1,5 @@
 """-o read=local: the mount never answers with something older than what it has already read or written
-(docs/use/stale-reads.md)."""
+(docs/guide/outages.md)."""
 
 import fcntl
 import itertools

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/operate/sites.md on hosts with real systemd, while a writer records its acknowledged writes."""
+"""Runs the commands of docs/guide/sites.md on hosts with real systemd, while a writer records its acknowledged writes."""
 
 import re
 import time

@@ -1,4 +1,4 @@
-"""Many hosts that join with one token, without a person, and leave by themselves: docs/operate/fleets.md."""
+"""Many hosts that join with one token, without a person, and leave by themselves: docs/guide/hosts.md."""
 
 import json
 import re
@@ -10,7 +10,7 @@ from hosts import Hosts
 from managed import ManagedCluster
 from manual_examples import Host, block_of, token_in
 
-PAGE = "docs/operate/fleets.md"
+PAGE = "docs/guide/hosts.md"
 
 
 def invite(node, *options):

@@ -1,4 +1,4 @@
-"""NAT, IPv6 and names with several addresses: docs/operate/addresses.md."""
+"""NAT, IPv6 and names with several addresses: docs/guide/hosts.md."""
 
 import json
 import re

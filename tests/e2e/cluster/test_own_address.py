@@ -1,4 +1,4 @@
-"""How a host chooses its own address. See docs/operate/addresses.md."""
+"""How a host chooses its own address. See docs/guide/hosts.md."""
 
 import json
 import re

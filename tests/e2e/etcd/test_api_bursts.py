@@ -35,7 +35,7 @@ REQUESTS = {
     "puts": ("kv/put", {"key": b"/put", "value": PUT_VALUE}, 1),
     "transactions": ("kv/txn", {"success": [{"request_put": {"key": b"/txn"}}, {"request_range": {"key": b"/value"}}]}, len(VALUE)),
 }
-GROWTH_MIB = 240  # docs/internals/api-memory.md
+GROWTH_MIB = 240  # docs/internals/api-design.md
 WAIT_S = 150
 
 

@@ -1,4 +1,4 @@
-"""Clones of hosts with a node, and of hosts that only mount (docs/operate/virtual-machines.md)."""
+"""Clones of hosts with a node, and of hosts that only mount (docs/guide/hosts.md)."""
 
 import contextlib
 import json

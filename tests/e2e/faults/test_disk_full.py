@@ -196,7 +196,7 @@ def test_a_full_node_resumes_with_little_more_than_its_reserve(env):
 
 @limit(90)
 def test_a_node_that_has_used_up_its_reserve_gets_a_copy_in_place_of_its_store(env):
-    """The steps of docs/reference/disks.md."""
+    """The steps of docs/guide/disks.md."""
     with cluster_on_small_disks(env) as (cluster, disks):
         full = cluster.wait_leader() % 3 + 1
         disks[full].wait_settled()

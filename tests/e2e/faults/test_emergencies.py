@@ -1,4 +1,4 @@
-"""Causes each emergency of docs/reference/causes.md, types what `raftctl doctor` prints, and checks that the cluster is healthy again.
+"""Causes each emergency of docs/reference/alerts.md, types what `raftctl doctor` prints, and checks that the cluster is healthy again.
 
 A function with @emergency is one row of the table. The tests at the end run several rows on one cluster.
 """

@@ -20,7 +20,7 @@ MASKED = ["systemd-firstboot.service", "systemd-sysusers.service", "ldconfig.ser
 UNITS = {
     "test.target": f"[Unit]\nRequires=basic.target\nAfter=basic.target\nWants={UNIT}.service app.path\n",
     "raftfs@.service.d/test.conf": "[Service]\nEnvironment=MORE_OPTIONS=notify\nWatchdogSec=3\n",
-    # The recipe of docs/reference/services.md. systemd reads the mount for both units, and no line orders them after the mount.
+    # The recipe of docs/guide/mount.md. systemd reads the mount for both units, and no line orders them after the mount.
     "app.path": "[Path]\nPathChanged=/mnt/raft/app.env\n",
     "app.service": "[Unit]\nStartLimitIntervalSec=0\n[Service]\nType=oneshot\nEnvironmentFile=/mnt/raft/app.env\n"
                    "ExecStart=/bin/sh -c 'echo $COLOR >/srv/color'\n",

@@ -1,4 +1,4 @@
-"""The row of docs/reference/causes.md about clones. test_clones.py runs it."""
+"""The row of docs/reference/alerts.md about clones. test_clones.py runs it."""
 
 from clones import Clone
 from harness import check, equal

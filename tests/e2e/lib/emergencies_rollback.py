@@ -20,7 +20,7 @@ def roll_back(directory):
 
 
 def wait_for_stored_commit(directory, index):
-    """Before that, a node that crashes takes its last changes for unfinished (docs/operate/virtual-machines.md)."""
+    """Before that, a node that crashes takes its last changes for unfinished (docs/guide/hosts.md)."""
     state = directory / "wal" / "state"
     wait_for(lambda: int.from_bytes(state.read_bytes()[80:88], "little") >= index, 10, "the node to store its commit index")
 

@@ -148,7 +148,7 @@ def tls_of(directory):
 
 
 def restrict_to_patroni(host, directory, *options):
-    """Set up the rights as in docs/reference/api.md. Returns Patroni's settings for its certificate."""
+    """Set up the rights as in docs/reference/etcd-api.md. Returns Patroni's settings for its certificate."""
     host.ctl("cert", "create", "patroni", "--group", "db", "--out", directory, *options)
     host.ctl("access", "grant", "db", "write", "service/pg")
     host.ctl("access", "revoke", "everyone", "/")

@@ -83,7 +83,7 @@ class GuestCluster:
         equal(wanted - set(self.guest.must("cd /mnt/raft/files; grep -r .").split()), set(), "acknowledged files that are lost or wrong")
 
     def check_health(self):
-        """Check that all nodes have the same data, and that the guest's doctor prints what docs/operate/virtual-machines.md shows."""
+        """Check that all nodes have the same data, and that the guest's doctor prints what docs/guide/hosts.md shows."""
         def nodes_at_same_entry():
             nodes = self.status()["nodes"]
             return all(node["reachable"] for node in nodes) and len({node["applied"] for node in nodes}) == 1 and nodes

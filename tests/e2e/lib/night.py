@@ -1,4 +1,4 @@
-"""Runs rows of the table in docs/reference/causes.md on a cluster. A function with @emergency causes one row, and follows the advice.
+"""Runs rows of the table in docs/reference/alerts.md on a cluster. A function with @emergency causes one row, and follows the advice.
 
 These functions are in test_emergencies.py and in the files emergencies_*.py.
 """

@@ -1,4 +1,4 @@
-"""The place where the tests of `make test-programs` run: the three nodes that docs/use/etcd.md assumes, and the examples of that page.
+"""The place where the tests of `make test-programs` run: the three nodes that docs/guide/etcd.md assumes, and the examples of that page.
 
 The test's process moves into a network namespace that has only the loopback device, so no program can reach another machine.
 ETCD_PROGRAMS names the directory whose bin/ has the programs.
@@ -50,8 +50,8 @@ class Site:
         return self.host / name
 
     def examples(self, heading):
-        """The code blocks of a section of docs/use/etcd.md, with the paths of this test."""
-        section = (TREE / "docs/use/etcd.md").read_text().split(f"## {heading}\n")[1].split("\n##")[0]
+        """The code blocks of a section of docs/guide/etcd.md, with the paths of this test."""
+        section = (TREE / "docs/guide/etcd.md").read_text().split(f"## {heading}\n")[1].split("\n##")[0]
         section = section.replace("/etc/", f"{self.dir}/etc/").replace("/mnt/raft", str(self.host.mount))
         return [textwrap.dedent(block) for block in re.findall(r"(?m)(?<=\n\n)(?:^    .*\n)+", "\n" + section)]
 

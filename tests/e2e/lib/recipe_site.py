@@ -40,8 +40,8 @@ ENVIRONMENT = ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "HOME=/
 
 
 def blocks_in(title, page=None):
-    """The examples in a section of the text `page`, by default of docs/use/recipes.md. The hosts have their packages already."""
-    section = (page or (harness.TREE / "docs/use/recipes.md").read_text()).split(f"## {title}\n")[1].split("\n## ")[0]
+    """The examples in a section of the text `page`, by default of examples/recipes/README.md. The hosts have their packages already."""
+    section = (page or (harness.TREE / "examples/recipes/README.md").read_text()).split(f"## {title}\n")[1].split("\n## ")[0]
     return [re.sub(r"apt-get .*\n", "", textwrap.dedent(block)) for block in re.findall(r"(?m)(?:^    .*\n)+", section)]
 
 

@@ -1,4 +1,4 @@
-"""The commands of docs/use/containers.md with Docker and Podman, in a guest that reboots. Part of `make test-platforms`.
+"""The commands of docs/guide/containers.md with Docker and Podman, in a guest that reboots. Part of `make test-platforms`.
 
 RAFTFS_IMAGE may name the image of a release. Otherwise the image gets the programs under test, which saves a static build.
 """
@@ -49,7 +49,7 @@ def make_image(directory):
 
 def example(heading, engine):
     """The first commands below a heading of the manual."""
-    section = (TREE / "docs/use/containers.md").read_text().split(f"# {heading}\n")[1]
+    section = (TREE / "docs/guide/containers.md").read_text().split(f"# {heading}\n")[1]
     return "cd /root\n" + re.search(r"(?m)(^    .*\n)+", section)[0].replace("podman ", f"{engine} ")
 
 

@@ -7,7 +7,7 @@ from guests import DISKS, SELINUX, Guest
 from harness import check, equal, limit
 from manual_examples import block_of
 
-SECURITY = "docs/operate/security.md"
+SECURITY = "docs/guide/security.md"
 
 
 def check_data_is_on(guest, source, kind):

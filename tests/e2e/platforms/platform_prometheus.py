@@ -1,4 +1,4 @@
-"""Debian's Prometheus with the settings of docs/operate/monitoring.md, the rules, and every query of the dashboard.
+"""Debian's Prometheus with the settings of docs/guide/monitoring.md, the rules, and every query of the dashboard.
 Part of `make test-platforms`. Each test has its own network, which needs root."""
 
 import json
@@ -32,7 +32,7 @@ def values_of(query):
 
 
 def settings_of_manual(ports):
-    page = (TREE / "docs/operate/monitoring.md").read_text()
+    page = (TREE / "docs/guide/monitoring.md").read_text()
     settings = yaml.safe_load(textwrap.dedent(re.search(r"(?m)^    rule_files:\n(?:    .*\n)+", page)[0]))
     settings["rule_files"] = [path.replace("/usr/share/raftfs", str(TREE / "contrib")) for path in settings["rule_files"]]
     settings["scrape_configs"][0]["static_configs"][0]["targets"] = [f"127.0.0.1:{port}" for port in ports.values()]

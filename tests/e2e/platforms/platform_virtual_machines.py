@@ -1,4 +1,4 @@
-"""A virtual machine with a node and a mount is paused, restored and cloned during writes (docs/operate/virtual-machines.md)."""
+"""A virtual machine with a node and a mount is paused, restored and cloned during writes (docs/guide/hosts.md)."""
 
 import shlex
 import subprocess
@@ -39,7 +39,7 @@ def restore_a_follower_with_its_memory(cluster, guest):
     cluster.wait_writes()
     lock_in_guest(cluster)
     guest.power_off()
-    wait_session_ended(cluster)  # as docs/use/mount.md requires
+    wait_session_ended(cluster)  # as docs/guide/mount.md requires
     guest.restore(snapshot)
     cluster.wait_writes()
 

@@ -14,7 +14,7 @@ def advice_about_syncs(guest):
 
 @limit(600)
 def test_doctor_names_a_dataset_that_ignores_syncs_and_destroy_names_zfs(env):
-    create = re.search(r"zfs create .*", (TREE / "docs/operate/file-systems.md").read_text())[0]
+    create = re.search(r"zfs create .*", (TREE / "docs/guide/disks.md").read_text())[0]
     with Guest(env.dir) as guest:
         guest.must(f"modprobe zfs; truncate -s 6G /pool; zpool create -O sync=disabled rpool /pool; {create}")
         guest.install_raftfs()

@@ -1,4 +1,4 @@
-"""A control plane that kubeadm has configured runs on raftfs, and the recipes of docs/use/etcd.md restore deleted objects.
+"""A control plane that kubeadm has configured runs on raftfs, and the recipes of docs/guide/etcd.md restore deleted objects.
 Part of `make test-programs`. No kubelet runs: the tests start the commands of kubeadm's manifests, and Nodes are only objects."""
 
 import contextlib

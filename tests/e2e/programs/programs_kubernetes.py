@@ -1,4 +1,4 @@
-"""kube-apiserver runs on raftfs, with the settings of docs/use/etcd.md. Part of `make test-programs`."""
+"""kube-apiserver runs on raftfs, with the settings of docs/guide/etcd.md. Part of `make test-programs`."""
 
 import base64
 import os

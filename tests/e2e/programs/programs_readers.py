@@ -1,4 +1,4 @@
-"""CoreDNS and Traefik read their settings from raftfs, as in docs/use/etcd.md. Part of `make test-programs`."""
+"""CoreDNS and Traefik read their settings from raftfs, as in docs/guide/etcd.md. Part of `make test-programs`."""
 
 import http.server
 import json

@@ -26,7 +26,7 @@ def define_s3(env, secret, user="raftfs"):
 
 
 def policy_of_the_manual():
-    page = (TREE / "docs" / "operate" / "backups.md").read_text()
+    page = (TREE / "docs" / "guide" / "backups.md").read_text()
     return json.loads(re.search(r'^    \{"Version".*?^    \}\]\}$', page, re.S | re.M).group().replace("bucket", "backups"))
 
 

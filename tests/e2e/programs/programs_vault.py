@@ -1,4 +1,4 @@
-"""Vault runs on raftfs with high availability, with the settings of docs/use/etcd.md. Part of `make test-programs`."""
+"""Vault runs on raftfs with high availability, with the settings of docs/guide/etcd.md. Part of `make test-programs`."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""examples/recipes/certificate, set up by the commands of docs/use/recipes.md, with nginx, lego and Pebble.
+"""examples/recipes/certificate, set up by the commands of examples/recipes/README.md, with nginx, lego and Pebble.
 
 web1 has the only node, and web2 and web3 only mount. The host "ca" has joined too, but is no proxy. It runs Pebble and the visitors.
 For Pebble, the domains lead to web2, so web2 answers every challenge.

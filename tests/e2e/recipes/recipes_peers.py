@@ -6,7 +6,7 @@ from datetime import datetime, timedelta, timezone
 from harness import check, equal, limit, slow, wait_for
 from recipe_site import blocks_in, booted_site
 
-# The commands of docs/use/recipes.md.
+# The commands of examples/recipes/README.md.
 NIGHTLY = """cd /recipes/nightly
 install nightly /usr/local/bin/
 cp nightly@.service nightly@.timer /etc/systemd/system/

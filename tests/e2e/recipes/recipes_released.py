@@ -10,7 +10,7 @@ CERTIFICATE = ("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -n
 
 @limit(150)
 def test_the_released_recipes_work_and_can_be_replaced(env):
-    archive = run(["git", "-C", TREE, "archive", RELEASE, "examples/recipes", "docs/use/recipes.md"], env.dir)
+    archive = run(["git", "-C", TREE, "archive", RELEASE, "examples/recipes", "docs"], env.dir)
     if archive.returncode != 0:
         raise Skipped(f"this tree lacks the commit {RELEASE}")
     with booted_site(env, ["web1"]) as site:

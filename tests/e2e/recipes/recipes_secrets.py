@@ -1,4 +1,4 @@
-"""The recipe examples/recipes/secrets, with the commands of docs/use/recipes.md. Part of `make test-recipes`."""
+"""The recipe examples/recipes/secrets, with the commands of examples/recipes/README.md. Part of `make test-recipes`."""
 
 from contextlib import contextmanager
 

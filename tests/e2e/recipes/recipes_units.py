@@ -1,11 +1,11 @@
-"""raftfs-sync@.service under real systemd, set up as in docs/start/configuration.md. Part of `make test-recipes`."""
+"""raftfs-sync@.service under real systemd, set up as in docs/guide/deploy.md. Part of `make test-recipes`."""
 
 from contextlib import contextmanager
 
 from harness import TREE, check, equal, limit
 from recipe_site import blocks_in, booted_site
 
-SET_UP, DEPLOY, _ = blocks_in("Reload a service after a change", (TREE / "docs/start/configuration.md").read_text())
+SET_UP, DEPLOY, _ = blocks_in("Reload a service after a change", (TREE / "docs/guide/deploy.md").read_text())
 LOAD = "sh -c 'cp /etc/app/shared/word /run/loaded; cat /run/loaded >>/srv/loads; ! grep -q crash /run/loaded'"
 APP = f"[Service]\nExecStartPre={LOAD}\nExecStart=sleep infinity\nExecReload={LOAD}\n[Install]\nWantedBy=multi-user.target\n"
 CURL = "#!/bin/sh\nwhile [ -e /run/wait ] && grep -q bad /run/loaded; do sleep 0.1; done; systemctl -q is-active app\n"

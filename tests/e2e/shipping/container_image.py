@@ -1,4 +1,4 @@
-"""The container image, and the examples of docs/use/containers.md, with Podman. Not part of `make test`:
+"""The container image, and the examples of docs/guide/containers.md, with Podman. Not part of `make test`:
 
     make test-containers
 
@@ -54,7 +54,7 @@ class Host:
         return (text_of(done) if status else done.stdout.decode()).strip()
 
     def type_example(self, heading):
-        page = (harness.TREE / "docs/use/containers.md").read_text()
+        page = (harness.TREE / "docs/guide/containers.md").read_text()
         return self.type(page.split(f"## {heading}\n\n")[1].split("\n\n")[0])
 
     def wait_for_output(self, script, text):

@@ -1,4 +1,4 @@
-"""Runs the examples of README.md, docs/operate/rights.md and docs/operate/security.md word for word, and checks what these pages promise.
+"""Runs the examples of README.md, docs/guide/access.md and docs/guide/security.md word for word, and checks what these pages promise.
 
 Each host has its own network, host name, /etc, /mnt, /run, /var/lib and /var/backups. These hosts have no systemd, so `raftctl` is a
 shell function that adds --foreground to init and join. tests/deb/lifecycle.sh runs the same two commands with systemd.
@@ -14,7 +14,7 @@ from hosts import Hosts
 from manual_examples import Host, block_of, blocks_of, token_in
 from trees import rights
 
-PAGES = README, RIGHTS, SECURITY = "README.md", "docs/operate/rights.md", "docs/operate/security.md"
+PAGES = README, RIGHTS, SECURITY = "README.md", "docs/guide/access.md", "docs/guide/security.md"
 JOIN = "raftctl join 10.0.0.1:7001 TOKEN"
 GENERATORS = [Path(f"/lib/systemd/system-generators/systemd-{name}-generator") for name in ("cryptsetup", "fstab")]
 
@@ -225,14 +225,6 @@ def test_every_example_does_what_its_page_promises(env):
             host.close()
         network.close()
     equal(sorted(manual.left), [], "examples that no test runs")
-
-
-def test_the_list_of_commands_is_current(env):
-    page, present = env.dir / "raftctl.md", (TREE / "docs/reference/raftctl.md").read_text()
-    page.write_text(present + "outdated\n")
-    done = run([TREE / "scripts/raftctl_man.py", BIN / "raftctl", page], env.dir, 60)
-    equal(done.returncode, 0, f"exit code of raftctl_man.py: {text_of(done)}")
-    check(page.read_text() == present, "docs/reference/raftctl.md differs from raftctl --help. Type: make man")
 
 
 def test_the_settings_for_keys_let_a_group_read(env):

@@ -39,14 +39,9 @@ def test_every_option_is_in_the_manual(env):
 
 
 def test_the_manuals_and_the_completion_have_every_mount_option(env):
-    page = env.dir / "mount-options.md"
-    done = run([TREE / "scripts" / "mount_options_page.py", program("raftfs"), page], env.dir)
-    equal(done.returncode, 0, f"exit code of mount_options_page.py: {text_of(done)}")
-    check(page.read_text() == (TREE / "docs/reference" / page.name).read_text(), f"{page.name} is outdated. Type: make man")
     rows = re.findall(r"\{WORDS\(([^)]*)\)", (TREE / "fuse" / "option_list.c").read_text())
     words = re.findall(r'"([^"]+)"', "".join(rows))
     check(len(words) > 80, f"only these mount options were found: {words}")
-    equal([word for word in words if f"`{word}`" not in page.read_text()], [], f"options that {page.name} lacks")
     options = {re.sub(r"(?<==)[A-Z]+|\*", "", word) for word in words}
     equal(complete(env.dir, "raftfs /mnt -o "), options, "the completion of mount options")
     text = manual("raftfs.1")
@@ -101,7 +96,7 @@ def test_make_install_puts_everything_in_its_place(env):
                        ("usr/share/man/man5/cluster.toml.5", 0o644), ("usr/share/bash-completion/completions/raftctl", 0o644),
                        ("usr/share/zsh/site-functions/_raftd", 0o644), ("usr/share/fish/vendor_completions.d/raftfs.fish", 0o644),
                        ("usr/share/doc/raftfs/internals/leases.md", 0o644), ("usr/share/raftfs/prometheus/raftfs.rules.yml", 0o644),
-                       ("usr/share/doc/raftfs/operate/operations.md", 0o644), ("usr/share/doc/raftfs/examples/three-hosts.toml", 0o644)):
+                       ("usr/share/doc/raftfs/guide/hosts.md", 0o644), ("usr/share/doc/raftfs/examples/three-hosts.toml", 0o644)):
         check((root / path).is_file(), f"{path} is not installed")
         equal((root / path).stat().st_mode & 0o777, mode, f"mode of {path}")
     equal((root / "usr/sbin/mount.raftfs").resolve(), (root / "usr/bin/raftfs").resolve(), "what mount.raftfs is")
