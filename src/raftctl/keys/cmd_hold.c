@@ -197,6 +197,7 @@ static const char details[] =
         "forwarded to COMMAND. Without COMMAND, holds the key until a signal such as Ctrl-C.\n"
         "If the key exists, it is taken over atomically, so hold is not a lock. The umask,\n"
         "--mode and --owner work as with 'raftctl set'.\n"
+        "Parent directories that hold has created remain.\n"
         "\n"
         "If this host dies or is cut off, the nodes remove the key after the session timeout:\n"
         "session_timeout_ms in the cluster file, by default 10 seconds. When the nodes respond\n"
