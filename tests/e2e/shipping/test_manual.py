@@ -187,6 +187,21 @@ def check_table_of_rights(manual, a, web7):
     equal(a.type("raftctl access list").split(), ["directory", "who", "right"], "the remaining rules")
 
 
+def check_secret_with_mode(manual, a):
+    [store] = manual.block(RIGHTS, "raftctl set")
+    a.type(f"cd /run && echo hidden > password && {store}")
+    a.type("stat -c '%a %U:%G' /mnt/raft/db/password && cat /mnt/raft/db/password", "640 root:www-data hidden")
+
+
+def check_service_certificate(manual, a):
+    [create], [renew] = manual.block(SECURITY, "raftctl cert create"), manual.block(SECURITY, "raftctl cert renew")
+    a.type(create)
+    first = a.type("cat /etc/reports/raftfs/host.pem")
+    a.type(renew)
+    check(a.type("cat /etc/reports/raftfs/host.pem") != first, "the certificate was not renewed")
+    a.type("raftctl --cluster /etc/reports/raftfs/cluster.toml whoami", "name reports role reader")
+
+
 def check_security(manual, a, web1, viewer):
     a.type("raftctl access grant everyone write web")
     web1.type("cat /mnt/raft/web/index", "hello")
@@ -219,6 +234,8 @@ def test_every_example_does_what_its_page_promises(env):
         check_token_with_group(manual, a, web1)
         check_recipe_of_rights(manual, a, web7)
         check_table_of_rights(manual, a, web7)
+        check_secret_with_mode(manual, a)
+        check_service_certificate(manual, a)
         check_security(manual, a, web1, viewer)
     finally:
         for host in hosts:
