@@ -28,7 +28,8 @@ class Row:
 
 def read_table():
     """{cause: Row} of docs/reference/alerts.md, with regular expressions."""
-    lines = [line for line in (TREE / "docs/reference/alerts.md").read_text().splitlines() if line.startswith("| ")]
+    _, section = (TREE / "docs/reference/alerts.md").read_text().split("\n## Causes that doctor finds\n")
+    lines = [line for line in section.split("\n## ")[0].splitlines() if line.startswith("| ")]
     cells = [line[2:-2].split(" | ") for line in lines[1:]]
     return {cause: Row(patterns_in(says)[0], patterns_in(to_type)) for cause, _, says, to_type in cells}
 

@@ -126,8 +126,8 @@ def is_bound(sock, host):
 
 def test_the_manual_lists_the_alarms_of_the_rules_file():
     rows = [line for line in (TREE / "docs/reference/alerts.md").read_text().splitlines() if line.startswith("| **")]
-    equal(rows, [f"| **{r['alert']}**, {r['labels']['severity']}<br>`{r['expr']}`{' for ' + r['for'] if 'for' in r else ''} | "
-                 f"{r['annotations']['summary']} | {r['annotations']['description']} |" for r in RULES], "rows of alarms.md")
+    equal(rows, [f"| **{r['alert']}**, {r['labels']['severity']} | "
+                 f"{r['annotations']['summary']} | {r['annotations']['description']} |" for r in RULES], "rows of alerts.md")
     tested = set(re.findall(r'alertname="(\w+)"', (TREE / "tests/alarms/rules_test.yml").read_text()))
     equal({r["alert"] for r in RULES} - tested, set(), "alarms that no test makes fire")
 
