@@ -164,6 +164,10 @@ static const char details[] =
         "Running 'raftctl recover' on an excluded node can make this cluster stop serving. Once\n"
         "the node is declared lost, that is no longer possible.\n"
         "\n"
+        "The number of changes counts requests, so creating and writing a file are two.\n"
+        "'status' and 'doctor' also name a stopped node until its host has rejoined. That alone\n"
+        "keeps no split open, and fires no alert.\n"
+        "\n"
         "Exit codes: 0 no split is open, or 'close' succeeded; 1 a split is open, or 'close'\n"
         "failed; 2 wrong usage; 3 no response in time; 4 permission denied.\n";
 
