@@ -236,6 +236,9 @@ static const char details[] =
         "released. Repeating the command on the same host is safe. On a voter's host the command\n"
         "works too, but that host is then locked out, and cannot show the new voters.\n"
         "\n"
+        "After a reboot while the link is down, a standby can only estimate its lag. The JSON\n"
+        "of this command and of 'status' then has \"behind_is_estimate\": true.\n"
+        "\n"
         "Exit codes: 0 done; 1 not done (not confirmed, a majority is running, no standby);\n"
         "2 wrong usage or configuration; 3 no response in time; 4 permission denied.\n";
 
