@@ -144,6 +144,8 @@ static const char details[] =
         "it again. If another program holds an exclusive lock on a file that must be written,\n"
         "revert waits up to 3 s and then fails.\n"
         "\n"
+        "With --json, revert prints the same object as 'raftctl undo', without history_off.\n"
+        "\n"
         "Exit codes: 0 done; 1 not done, or not completely; 2 wrong usage; 3 no answer from a\n"
         "majority in time; 4 permission denied.\n";
 

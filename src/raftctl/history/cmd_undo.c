@@ -460,6 +460,13 @@ static const char details[] =
         "An undo is atomic up to 75,000 steps and 64 MiB. A larger undo asks first and takes a\n"
         "snapshot; if it is interrupted, run it again.\n"
         "\n"
+        "With --json: an object with done, point (the restored one), atomic, index (of the\n"
+        "undo), snapshot, by (who ran the command), and lists. Each of the steps has key, and\n"
+        "the action create, restore, remove, rename, link or mtime. It can also have from (the\n"
+        "existing name) and loses_contents. Each entry of skipped has key, and the reason\n"
+        "vanishes, scratch, not_kept or destroyed. history_off names the directories whose\n"
+        "history is or was off. lost, locked and warnings are as for 'raftctl deploy'.\n"
+        "\n"
         "Exit codes: 0 done; 1 not done, or not completely; 2 wrong usage; 3 no answer from a\n"
         "majority in time; 4 permission denied.\n";
 
