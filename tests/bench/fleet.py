@@ -150,7 +150,7 @@ def measure(directory, sizes, cached):
         for name, value, unit in measure_fleet(directory / str(count), count, cached if count == sizes[0] else cached // 25):
             print(f"{count:,} mounts, {name}: {cell(value, unit)}", flush=True)
             columns[-1].append((name, value, unit))
-    lines = [["", *(f"{count:,} mounts" for count in sizes), "ratio"], ["---"] * (len(sizes) + 2)]
+    lines = [["", *(f"{count:,} mounts" for count in sizes), "factor"], ["---"] * (len(sizes) + 2)]
     for rows in zip_longest(*columns):
         name, first, unit = rows[0]
         lines.append([name, *(cell(*row[1:]) if row else "not measured" for row in rows),

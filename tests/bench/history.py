@@ -88,7 +88,7 @@ def busy(seconds: int = 300) -> Iterator[Row]:
         harness.equal(cluster.ctl("get", "conf").stdout, b"before", "the value after the undo")
         for i, what in enumerate(("disk", "memory")):
             first, last = (max(sample[i] for sample in part) for part in (samples[:60], samples[-60:]))
-            yield Row(f"a node's most {what} in the last minute", "MiB", last, "in the first minute", first)
+            yield Row(f"a node's most {what} in the last minute", "MiB", last, "in the first minute", first, compares_speed=False)
         yield Row("the history afterwards", "B", json.loads(cluster.ctl("history", "--json").stdout)["bytes"])
 
 
@@ -134,7 +134,7 @@ def search(commands: int = 10000, turns: int = 15) -> Iterator[Row]:
         forms = "log KEY", "log KEY/conf", "diff KEY", "diff KEY --from KEY", "undo KEY --dry-run", "undo KEY/conf --dry-run"
         for line in [form.replace("KEY", key) for key in ("older", "newer") for form in forms] + ["log -n1", "undo older"]:
             ours, theirs = map(statistics.median, zip(*((ms_of(full, line), ms_of(empty, line)) for _ in range(turns))))
-            yield Row(f"`raftctl {line}`", "ms", ours, "empty history", theirs, target=Target(most=3))
+            yield Row(f"`raftctl {line}`", "ms", ours, "empty history", theirs, target=Target(most=3), compares_speed=False)
 
 
 def main() -> None:

@@ -105,9 +105,9 @@ def puts_with_history(systems):
         yield Row(f"put {name}: processor time", "µs", time, with_version("etcd"), processor_time(b),
                   target=Target(most=most))
         if off:
-            yield Row(f"put {name}: cost of the history", "µs", time, "without", processor_time(off))
+            yield Row(f"put {name}: cost of the history", "µs", time, "without", processor_time(off), compares_speed=False)
     yield Row("put 64 KiB: what a node writes to its disk for each", "KiB", a["total_srv_written_op"] / 3 / 1024, "the value", 64,
-              target=Target(most=2.5))
+              target=Target(most=2.5), compares_speed=False)
 
 
 def gets(systems):
@@ -131,7 +131,7 @@ def slow_puts(_):
     """The percentile is that of all slices together, so it includes flushes and the deletion of old log files."""
     with raftfs() as ours:
         a, = loads_in_turn(ours.load("put", 16, 32, 1000), rounds=40)
-    yield Row("put 16 B, 32 clients: 99th percentile", "µs", a["total_p99_us"], "median", a["total_p50_us"])
+    yield Row("put 16 B, 32 clients: 99th percentile", "µs", a["total_p99_us"], "median", a["total_p50_us"], compares_speed=False)
 
 
 def many_keys(_):
@@ -140,8 +140,8 @@ def many_keys(_):
         many, off, few = loads_in_turn(*(servers.load("put", 16, 256, n, preload=True)
                                          for servers, n in ((large, keys), (plain, keys), (small, 1000))), rounds=30)
     time = processor_time(many)
-    yield Row(f"{keys:,} keys: processor time for a put", "µs", time, "1,000 keys", processor_time(few))
-    yield Row(f"{keys:,} keys: cost of the history", "µs", time, "without", processor_time(off))
+    yield Row(f"{keys:,} keys: processor time for a put", "µs", time, "1,000 keys", processor_time(few), compares_speed=False)
+    yield Row(f"{keys:,} keys: cost of the history", "µs", time, "without", processor_time(off), compares_speed=False)
     yield Row(f"{keys:,} keys: memory of all three nodes", "MiB", max(many["srv_rss_kib"].slices) / 1024)
 
 

@@ -21,7 +21,7 @@ GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "trees": re.compile(
 
 
 class Target(NamedTuple):
-    """The limit for the ratio of a row. Set one of the two."""
+    """The limit for the factor of a row. Set one of the two."""
     least: float = 0
     most: float = math.inf
 
@@ -36,14 +36,19 @@ class Row(NamedTuple):
     other: str = ""  # what `ours` is compared with
     theirs: float | None = None  # None: not measured
     headline: bool = False  # the README shows this row, too
-    target: Target | None = None  # for the ratio to `theirs`; the pages do not show it
+    target: Target | None = None  # the pages do not show it
+    compares_speed: bool = True  # False: the figures are sizes or costs, or are for different amounts of work
 
     def amount(self, value):
         return f"{value:,.{1 if self.unit == 'ms' and value < 100 else 0}f} {self.unit}"
 
-    def ratio(self):
-        value = ratio(self.ours, self.theirs)
-        return f"{value:.{3 if value < 0.1 else 2}f}"
+    def factor(self):
+        """Our figure divided by theirs."""
+        return ratio(self.ours, self.theirs)
+
+    def speed_ratio(self):
+        """Above 1 if raftfs is faster, whether the unit is a rate or a time."""
+        return self.factor() if self.unit.endswith("/s") else 1 / self.factor()
 
     def markdown(self, above=()):
         """Leaves out the figures that the rows `above` show."""
@@ -52,20 +57,20 @@ class Row(NamedTuple):
         ours = self.amount(self.ours) if is_new(self.ours) else ""
         if not self.theirs:
             return line(self.name, ours, self.other and f"{self.other}: not measured", "")
-        return line(self.name, ours, f"{self.other}: {self.amount(self.theirs)}" if is_new(self.theirs) else self.other, self.ratio())
-
-    def headline_markdown(self):
-        """For README. The last cell is above 1 if raftfs is faster, whether the unit is a rate or a time."""
-        if not self.theirs:
-            return self.markdown()
-        speed = ratio(self.ours, self.theirs) if self.unit.endswith("/s") else 1 / ratio(self.ours, self.theirs)
-        return line(self.name, self.amount(self.ours), f"{self.other}: {self.amount(self.theirs)}", f"{speed:.2f}")
+        other = f"{self.other}: {self.amount(self.theirs)}" if is_new(self.theirs) else self.other
+        if not self.compares_speed:
+            return line(self.name, ours, f"{other} (factor {rounded(self.factor())})", "")
+        return line(self.name, ours, other, rounded(self.speed_ratio()))
 
     def verdict(self):
         if not self.theirs:
             return f"not measured  {self.name}: the target is {self.target} × {self.other}"
-        word = "reached" if self.target.least <= ratio(self.ours, self.theirs) <= self.target.most else "MISSED"
-        return f"{word:12}  {self.name}: {self.ratio()} × {self.other}; the target is {self.target}"
+        word = "reached" if self.target.least <= self.factor() <= self.target.most else "MISSED"
+        return f"{word:12}  {self.name}: {rounded(self.factor())} × {self.other}; the target is {self.target}"
+
+
+def rounded(quotient):
+    return f"{quotient:.{3 if quotient < 0.1 else 2}f}"
 
 
 def verdicts(rows):
@@ -77,8 +82,8 @@ def line(*cells):
     return "| " + " | ".join(cells) + " |"
 
 
-def table(lines, last_column="ratio"):
-    return "\n".join([line("", "raftfs", "compared with", last_column), "|---|---|---|---|", *lines])
+def table(lines):
+    return "\n".join([line("", "raftfs", "compared with", "ratio"), "|---|---|---|---|", *lines])
 
 
 def worsening(old, new):
@@ -132,6 +137,6 @@ def write_pages(tree, rows, group=None, skipped=()):
         return with_other_rows(page, lines, group) if group else lines + kept
     machine, page, readme = this_machine(), tree / "docs/reference/performance.md", tree / "README.md"
     lines = merged(page, [row.markdown(rows[:i]) for i, row in enumerate(rows)])
-    headlines = merged(readme, [row.headline_markdown() for row in rows if row.headline])
+    headlines = merged(readme, [row.markdown() for row in rows if row.headline])
     replace_marked(page, f"Measured on {time.strftime('%F')} with {machine}.\n\n{table(lines)}")
-    replace_marked(readme, f"{table(headlines, 'relative speed')}\n\nThe machine: {machine}.")
+    replace_marked(readme, f"{table(headlines)}\n\nThe machine: {machine}.")

@@ -84,7 +84,7 @@ def compare(directory, sizes, turns=TURNS):
     for size in sizes:
         (directory / str(size)).mkdir()
         columns.append(measure(directory / str(size), size, turns))
-    print("|  | " + " | ".join(f"{size} hosts" for size in sizes) + " | ratio |")
+    print("|  | " + " | ".join(f"{size} hosts" for size in sizes) + " | factor |")
     ratios = {name: columns[-1][name] / columns[0][name] for name in columns[0]}
     for name, ratio in ratios.items():
         print(f"| {name} | " + " | ".join(f"{column[name]:.2f}" for column in columns) + f" | {ratio:.1f} |", flush=True)

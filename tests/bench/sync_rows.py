@@ -92,12 +92,12 @@ def sync_change(systems: Systems) -> Iterator[Row]:
                 many, few, local = (result["ms"] for result in in_turn(a, b, rsync, rounds=9))
             # The target applies to the slower of the two comparisons.
             yield Row(f"{command}: {what}, with `{' '.join(SHORT_WAIT)}`", "ms", many, f"among {FEW}", few,
-                      target=Target(most=3) if few >= local else None)
+                      target=Target(most=3) if few >= local else None, compares_speed=False)
             yield Row(f"{command}: the same change, beside the local disk", "ms", many, "local `rsync -a`", local,
                       target=Target(most=3) if few < local else None)
         with running_sync(host, large.name) as a, running_sync(host, small.name) as b:
             many, few = (result["ms"] for result in in_turn(a, b, rounds=5))
-        yield Row(f"`raftctl sync`: {what}, with the default quiet time", "ms", many, f"among {FEW}", few)
+        yield Row(f"`raftctl sync`: {what}, with the default quiet time", "ms", many, f"among {FEW}", few, compares_speed=False)
 
 
 def sync_first(systems: Systems) -> Iterator[Row]:

@@ -102,10 +102,11 @@ def large_tree(systems: Systems) -> Iterator[Row]:
                 create()
             few, many, local = in_turn(*runs, partial(unpack_copy, disk / f"tree{files}"), rounds=3)
         what = f"`raftctl deploy` that replaces {files:,} files of {name}"
-        yield Row(what, "ms", many["ms"], f"{files // 10:,} files", few["ms"], target=Target(most=12))
+        yield Row(what, "ms", many["ms"], f"{files // 10:,} files", few["ms"], target=Target(most=12), compares_speed=False)
         yield Row(f"{what}, beside the local disk", "ms", many["ms"], f"`tar x` and `sync` on {file_system()}", local["ms"],
                   target=Target(most=3))
-        yield Row(f"{what}: peak memory of `raftctl`", "MiB", many["mib"], f"{files // 10:,} files", few["mib"], target=Target(most=12))
+        yield Row(f"{what}: peak memory of `raftctl`", "MiB", many["mib"], f"{files // 10:,} files", few["mib"], target=Target(most=12),
+                  compares_speed=False)
         yield Row(f"{what}: longest write of another client", "ms", many["waited"])
         if refused := sum(many["refused"].slices + few["refused"].slices):
             yield Row(f"{what}: failed writes of that client in all runs", "writes", refused)

@@ -64,7 +64,7 @@ class Report(Tree):
         for name, text in zip(names, (page, readme)):
             old = (ROOT / name).read_text()
             self.assertEqual(text.split(report.BEGIN)[0], old.split(report.BEGIN)[0])
-            self.assertEqual(text.split(report.END)[1], old.split(report.END)[1])
+            self.assertEqual(text.split(report.BEGIN)[1].partition(report.END)[2], old.split(report.BEGIN)[1].partition(report.END)[2])
             self.assertIn("| put | 3,000 /s | etcd: 1,500 /s | 2.00 |", text)
             self.assertNotIn("| earlier |", text)
         self.assertIn("| get | 7 µs |  |  |", page)
@@ -82,16 +82,20 @@ class Report(Tree):
         wanted = report.table(row.markdown() for row in [*rows(2)[:2], rows(3)[2], rows(1)[3]])
         self.assertIn(f"{wanted}\n\n{report.END}", (self.root / "docs/reference/performance.md").read_text())
 
-    def test_the_last_cell_of_a_headline_is_above_1_if_raftfs_is_faster(self):
-        self.assertEqual(Row("put", "/s", 300, "etcd", 100).headline_markdown(), "| put | 300 /s | etcd: 100 /s | 3.00 |")
-        self.assertEqual(Row("list", "ms", 100, "etcd", 400).headline_markdown(), "| list | 100 ms | etcd: 400 ms | 4.00 |")
+    def test_the_ratio_is_above_1_if_raftfs_is_faster(self):
+        self.assertEqual(Row("put", "/s", 300, "etcd", 100).markdown(), "| put | 300 /s | etcd: 100 /s | 3.00 |")
+        self.assertEqual(Row("list", "ms", 100, "etcd", 400).markdown(), "| list | 100 ms | etcd: 400 ms | 4.00 |")
+
+    def test_a_row_that_compares_no_speeds_has_a_factor_and_no_ratio(self):
+        row = Row("memory", "MiB", 60, "fewer files", 40, compares_speed=False)
+        self.assertEqual(row.markdown(), "| memory | 60 MiB | fewer files: 40 MiB (factor 1.50) |  |")
 
     def test_a_row_shows_its_comparison_and_no_target(self):
         row = Row("stat", "/s", 30, "ext4", 6000, target=Target(least=3))
         self.assertEqual(row.markdown(), "| stat | 30 /s | ext4: 6,000 /s | 0.005 |")
         self.assertEqual(row._replace(theirs=None).markdown(), "| stat | 30 /s | ext4: not measured |  |")
 
-    def test_a_target_is_reached_only_by_a_measured_ratio_within_it(self):
+    def test_a_target_is_reached_only_by_a_measured_factor_within_it(self):
         for ours, theirs, target, verdict in ((300, 100, Target(least=3), "reached"), (299, 100, Target(least=3), "MISSED"),
                                               (50, 100, Target(most=0.5), "reached"), (51, 100, Target(most=0.5), "MISSED"),
                                               (1, None, Target(most=4), "not measured")):
@@ -109,8 +113,8 @@ class Report(Tree):
     def test_a_figure_of_an_earlier_row_is_left_out(self):
         ours, floor = Figure([6]), Figure([3])
         above = [Row("first", "µs", ours, "floor", floor)]
-        self.assertEqual(Row("x", "µs", Figure([6]), "floor", floor).markdown(above), "| x | 6 µs | floor | 2.00 |")
-        self.assertEqual(Row("x", "µs", ours, "other", Figure([3])).markdown(above), "| x |  | other: 3 µs | 2.00 |")
+        self.assertEqual(Row("x", "µs", Figure([6]), "floor", floor).markdown(above), "| x | 6 µs | floor | 0.50 |")
+        self.assertEqual(Row("x", "µs", ours, "other", Figure([3])).markdown(above), "| x |  | other: 3 µs | 0.50 |")
 
     def test_two_builds_take_turns_after_each_round(self):
         def build():
