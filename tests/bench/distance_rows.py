@@ -83,7 +83,7 @@ def distant_writes(systems: Systems) -> Iterator[Row]:
                     puts_at_etcd_leader(hosts, etcd, size) if etcd else nullcontext() as theirs:
                 row = measure_row(f"put {name} after a pause", ours, theirs, with_version("etcd"), Target(most=1.1))
             harness.equal((cluster.wait_leader(), etcd and etcd.leader()), (leader, etcd_leader), f"the leaders after the puts of {name}")
-            yield row._replace(headline=name == "100 B")
+            yield row
 
 
 def read_next_file(files: Iterator[Path], contents: bytes) -> Result:

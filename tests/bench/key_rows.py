@@ -113,7 +113,7 @@ def puts_with_history(systems):
 def gets(systems):
     name = "linearizable get 16 B, 256 clients"
     a, b = beside_etcd(systems, "get-linearizable", 16, 256, 1000, preload=True)
-    yield rate_beside_etcd(name, a, b, headline=True)
+    yield rate_beside_etcd(name, a, b)
     yield Row(f"{name}: processor time", "µs", processor_time(a), with_version("etcd"), processor_time(b))
 
 

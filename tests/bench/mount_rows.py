@@ -145,7 +145,7 @@ def unpack(systems: Systems) -> Iterator[Row]:
     with systems.host() as host, scratch() as disk:
         a, b = in_each((host.mount, disk), lambda place: unpack_and_commit(small_archive(), Path(tempfile.mkdtemp(dir=place))), rounds=7)
     for name, key in (f"`tar x` of {SOURCE_FILES} source files", "tar"), ("`git add` and `git commit` of them", "git"):
-        yield Row(f"mount: {name}", "ms", a[key], file_system(), b[key])
+        yield Row(f"mount: {name}", "ms", a[key], file_system(), b[key], headline=key == "tar")
 
 
 def warm(argv: list[str | Path], tree: Path) -> Result:

@@ -43,7 +43,7 @@ def copy_tree(systems: Systems) -> Iterator[Row]:
         tar, *results = in_turn(*(partial(after_sync, commands) for commands in runs.values()), rounds=5)
         for command, result in zip(list(runs)[1:], results):
             yield Row(f"`raftctl {command}` of this repository", "ms", result["ms"], f"`tar x` and `sync` on {file_system()}", tar["ms"],
-                      headline=command == "deploy", target=Target(most=3))
+                      target=Target(most=3))
 
         def after_edit(argv: list[str | Path]) -> Result:
             (source / "README.md").write_text(str(next(NUMBERS)))

@@ -68,14 +68,15 @@ class Manual:
 # ---- the examples ----
 
 def check_first_example(manual, host):
-    mount, write, listing = manual.block(README, "raftfs /mnt/raft")
-    host.type(f"mkdir /run/demo /mnt/raft && cp {TREE}/cluster.toml /run/demo")
+    """/run/demo stands for a checkout after the block with `make up`."""
+    make_directory, mount, read, unmount = manual.block(README, "mkdir -p /mnt/raft")
+    host.type(f"mkdir /run/demo && cp {TREE}/cluster.toml /run/demo && ln -s {BIN} /run/demo/bin")
     nodes = host.start("cd /run/demo && exec raftctl cluster start")
-    host.type("cd /run/demo && until raftctl leader; do sleep 0.05; done")
+    host.type("cd /run/demo && until raftctl leader; do sleep 0.05; done && raftctl set color blue")
     try:
-        host.type(f"cd /run/demo && {mount} && {write}")
-        equal(host.type(listing), "color\n", "the names in the mount")
-        host.type("cd /run/demo && raftctl get color", "blue")
+        host.type(f"cd /run/demo && {make_directory} && {mount}")
+        host.type(read, "blue")
+        host.type(unmount)
     finally:
         host.type("! mountpoint -q /mnt/raft || umount /mnt/raft")
     nodes.signal(signal.SIGTERM)
@@ -93,7 +94,7 @@ def start_three_hosts(manual, nodes):
     nodes[0].type("raftctl status", "3 of 3 voters work")
 
 
-def check_uses(manual, a, b):
+def check_lock_run(manual, a, b):
     backup = manual.take(README, "raftctl lock run nightly.lock -- backup.sh")
     a.add_program("backup.sh", "echo began; until [ -e /run/end ]; do sleep 0.02; done")
     first = a.start(backup)
@@ -102,19 +103,6 @@ def check_uses(manual, a, b):
     a.type("touch /run/end")
     equal(first.wait(10), 0, "exit code of lock run")
 
-    b.add_program("nginx", "echo began; until [ -e /run/end ]; do sleep 0.02; done")
-    service = b.start(manual.take(README, "raftctl hold svc/web/host1 10.0.0.5:80 -- nginx -g 'daemon off;'"))
-    wait_for(lambda: "began" in service.said(), 10, "the service to begin")
-    a.type("cat /mnt/raft/svc/web/host1", "10.0.0.5:80")
-    b.type("touch /run/end")
-    equal(service.wait(10), 0, "exit code of hold")
-    a.type("test -e /mnt/raft/svc/web/host1", code=1)
-
-    dry_run, deploy = manual.block(README, "raftctl deploy")
-    a.type(f"mkdir /run/conf && echo 5432 > /run/conf/port && cd /run && {dry_run}", "+5432", code=5)
-    a.type(f"cd /run && {deploy}", "undo with")
-    b.type("cat /mnt/raft/app/port && rm -r /mnt/raft/app", "5432")
-
 
 def check_rollout(manual, a):
     a.add_program("nginx", "test -s /etc/nginx/site/port")
@@ -122,11 +110,11 @@ def check_rollout(manual, a):
     a.add_program("systemctl", '[ "$1" != reload ] || { cp /etc/nginx/site/port /run/loaded; echo $$ >/run/worker; }')
     a.add_program("pgrep", "cat /run/worker")
     a.add_program("curl", "grep -q 5432 /run/loaded || exit 22")
-    a.type("raftctl deploy /run/conf nginx")
+    a.type("mkdir /run/conf && echo 5432 > /run/conf/port && raftctl deploy /run/conf nginx")
     agent = a.start("exec " + "\n".join(manual.block(README, "raftctl sync")) + " --health-wait 0.2 --health-for 0")
     a.type("until [ -e /run/loaded ]; do sleep 0.05; done; raftctl rollout wait nginx")
-    deploy, failed, _, undone = manual.block(README, "$ raftctl deploy")  # recipes_rollout.py has several hosts
-    a.type(f"cd /run && echo 0 >conf/port && {deploy.removeprefix('$ ')}", failed.removeprefix("web1"), undone, code=1)
+    a.type("echo 0 > /run/conf/port && raftctl deploy /run/conf nginx --wait",  # recipes_rollout.py has several hosts
+           "the health check exited with status 22", "the deployment was undone", code=1)
     agent.signal(signal.SIGTERM)
     agent.wait(10)
     a.type("cat /run/loaded && rm -r /mnt/raft/nginx /mnt/raft/.raftfs-sync", "5432")
@@ -229,7 +217,7 @@ def test_every_example_does_what_its_page_promises(env):
         a, b, c, web1, web7, viewer = hosts
         check_first_example(manual, viewer)
         start_three_hosts(manual, [a, b, c])
-        check_uses(manual, a, b)
+        check_lock_run(manual, a, b)
         check_rollout(manual, a)
         check_token_with_group(manual, a, web1)
         check_recipe_of_rights(manual, a, web7)
