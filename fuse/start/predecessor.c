@@ -61,6 +61,7 @@ static void on_handle_closed(uv_handle_t *h)
 	free(c);
 }
 
+/* After a failed handover, the old process kills the new one only if that may have the node's data directory. */
 static void drop_candidate(struct candidate *c)
 {
 	c->program->candidate = NULL;

@@ -20,6 +20,8 @@ int cluster_find_link(struct cluster *c, const char *path, size_t *n,
 
 const char *file_type_name(uint32_t mode); /* "file", "directory", "symlink" and so on */
 
+/* A walk lists this many subdirectories of a directory together. Uploads, and the rest of a value of more than 1
+ * MiB, take one request at a time. */
 #define CLUSTER_DIRS_AHEAD 32u
 
 struct dir_list {

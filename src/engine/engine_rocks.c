@@ -499,7 +499,10 @@ static const struct engine_vtable rocks_vtable = {
 };
 
 /* After ENOSPC, RocksDB refuses writes until the disk has room for all write buffers (the reserve
- * of its SstFileManager), although they stay empty. So on a small disk the buffers must be small. */
+ * of its SstFileManager), although they stay empty. So on a small disk the buffers must be small.
+ *
+ * Each of the three buffers takes 1/64 of the file system. Below 1 GiB, a table has a quarter of a buffer's size,
+ * but at least 256 KiB. */
 static size_t write_buffer_bytes(const char *dir)
 {
 	struct statvfs st;
@@ -529,7 +532,11 @@ static void set_small(rocksdb_options_t *o, size_t write_buffer)
 }
 
 /* Compactions rewrite the first two levels often, and these levels hold only about 300 MiB. So
- * they are compressed only on a small disk. */
+ * they are compressed only on a small disk.
+ *
+ * Since 9.0, RocksDB merges level 0 into one table while that level is small: in 9.10 and 11.8, below 1/20 of the
+ * next level. That table can have keys on both sides of the chunks' images, so its compaction rewrites them. This
+ * costs writes, and loses no record. */
 static void set_compression(rocksdb_options_t *o, int kind, size_t write_buffer)
 {
 	int first = write_buffer < WRITE_BUFFER_BYTES_MAX ? kind : rocksdb_no_compression;
@@ -537,6 +544,13 @@ static void set_compression(rocksdb_options_t *o, int kind, size_t write_buffer)
 	rocksdb_options_set_compression_per_level(o, (const int[]){first, first, kind}, 3);
 }
 
+/* Read RocksDB's release notes before using another of its features. From 7.8.0 to 11.13.0, they list faults in
+ * these, none of which raftfs uses: writes through the memtable mixed with ingestion (fixed in 7.10); CompactRange
+ * with change_level; range deletions; async_io; allow_ingest_behind; the import and export of column families;
+ * universal, FIFO, tiered, round-robin, remote and resumed compactions; Iterator::Refresh, NewIterators,
+ * CompactFiles, LockWAL, MultiScan, AbortAllCompactions and ClipColumnFamily; prefix extractors; checksums of whole
+ * files; user timestamps and preserved write times; min_tombstones_for_range_conversion; reuse_manifest_on_open.
+ * There is no merge operator and no blob file either. */
 static void set_options(struct engine_rocks *r)
 {
 	size_t write_buffer = write_buffer_bytes(r->dir);
@@ -575,6 +589,13 @@ static void set_options(struct engine_rocks *r)
 	rocksdb_options_set_block_based_table_factory(r->options, r->table);
 }
 
+/* These known faults of RocksDB are harmless with 7.8.3 and 9.10.0. Neither version has the wrong keys of
+ * auto_readahead_size (8.7 to 8.11), or the table writer that ignores an error (pull request 12281, fixed in 9.0).
+ * Closing a read-only database can delete a writer's tables (fixed in 11.6), but both versions enable that cleanup
+ * only in a writable open. The tables of failed jobs stay open (fixed in 9.9), which only uses disk space until the
+ * next start. The MANIFEST code can hang after a failed consistency check (fixed in 11.12), which needs another
+ * fault first. The checksums of format_version 5 do not cover a block's position; the check of the store has the
+ * digest for that. */
 static struct engine_rocks *rocks_new(void)
 {
 	struct engine_rocks *r = mem_zalloc(sizeof(*r));

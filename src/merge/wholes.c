@@ -24,6 +24,7 @@ static bool has_entry(const struct tree_name *dir, const char *text, bool is_dir
 	return name != NULL && trees_is_dir(name) == is_dir;
 }
 
+/* If the entries are in `.git`, the work tree belongs to the repository. A linked work tree does not. */
 /* Git recognizes its directory by these three entries too (gitrepository-layout(5)). */
 static void mark_repositories(struct tree_name *root)
 {
@@ -241,6 +242,8 @@ static int mark_deployments(const struct merge *m,
 	return rc;
 }
 
+/* Once all files of a deployment have changed again, the deployment is recognized only if it created their
+ * directory, and later deployments replaced at least two of them. */
 int merge_find_wholes(const struct merge *m)
 {
 	int rc = mark_deployments(m, trace_backup);

@@ -118,6 +118,8 @@ static bool is_present_key(const struct node *n, const char *key)
 	return authority_can_sign(&a);
 }
 
+/* The proof is saved in the file tls/proof. Below protocol version 7, a node gets the authority's key just after its
+ * vote instead of just before. */
 /* Load the saved proof that this node is a voter (tls/voter_proof.h). If none is saved, create it with `key`, the
  * private key of the certificate authority, which may be "". */
 static void load_proof(struct node *n, const char *key)

@@ -264,6 +264,10 @@ static bool begin_group(struct replica *r)
 	return end_group(r);
 }
 
+/* The commit of a large entry has slices too. While an entry is paused, watches still get their heartbeats. A client
+ * that has already seen a later state waits for a new leader that is still applying, as in an outage
+ * (client/seen.h). Only a mount that waits for the claim of a revoked lock loses its cache lease meanwhile; it keeps
+ * the lock. */
 bool replica_apply(struct replica *r)
 {
 	if (core_is_mid_entry(r->core))

@@ -603,6 +603,7 @@ static int add_new_host(struct roster *r, enum cert_role role, const struct rost
 	return 0;
 }
 
+/* A host that repeats its join with the same private key does not use the token again. */
 static void use_token(struct roster_token *t, struct roster_host *h)
 {
 	if (roster_has_used(h, t))
@@ -646,6 +647,7 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 	return 0;
 }
 
+/* A join that fails and is undone gives its use back to the token. */
 int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err)
 {
 	struct roster_host *h = roster_find_key(r, key);

@@ -1,6 +1,8 @@
 /* Hides a host from the rollout status if its certificate was removed from the cluster. The reports of such hosts still
  * influence the rollout, so the status is first computed from all hosts, and only then are these hosts hidden. A host
- * is never hidden if it holds an update slot, or if the current version is rejected because it failed on that host. */
+ * is never hidden if it holds an update slot, or if the current version is rejected because it failed on that host.
+ *
+ * If a removal lifted a rejection or freed a slot, a bad version could break one replacement host after another. */
 #ifndef RFS_SYNC_REMOVED_H
 #define RFS_SYNC_REMOVED_H
 

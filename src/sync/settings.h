@@ -69,6 +69,7 @@ static inline uint64_t sync_now_ms(const struct sync_settings *s)
 	return cluster_now_ms(s->cluster);
 }
 
+/* --prepare publishes no report, and neither does --once without a rolling update. */
 static inline bool sync_has_report(const struct sync_settings *s)
 {
 	return s->mode == SYNC_FOREVER || (s->mode == SYNC_ONCE && s->turns > 0);

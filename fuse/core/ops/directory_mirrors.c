@@ -44,6 +44,10 @@ static void note_grant(const struct request *r, const struct open_directory *d, 
 	lost_locks_note_grant(r, l);
 }
 
+/* If the lock stays taken, the holder's calls fail with ENOLCK, and .raft/last_error says why. Before Linux 7.3, a
+ * path through a subdirectory can fail with ENOMEM instead. A program that does not hold the lock is never refused.
+ * A holder that loses the lock gets ESTALE for each change, or EROFS if the change was waiting for the end of an
+ * outage. */
 static void lock_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
@@ -142,6 +146,8 @@ static bool move_mirror(struct mount *m, struct open_directory *d, const struct 
 	return true;
 }
 
+/* The cluster's lock ends when its holder closes the directory or exits. If only a process that has inherited the
+ * descriptor is left, the lock ends when that process closes it. */
 void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
@@ -167,7 +173,10 @@ void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 /* ---- the timer ---- */
 
 /* If the holder has no descriptor any more, another process may have inherited it. The mirror then lasts until the
- * kernel releases the open file. */
+ * kernel releases the open file.
+ *
+ * RELEASEDIR ends a mirror, and so does a check of the holder's descriptor every 100 ms. A handover and an outage
+ * keep a mirror like the lock of a file. */
 static void check_mirror(struct mount *m, struct open_directory *d)
 {
 	if (directory_locks_check_holder(m, d) == FLOCK_NOT_EXCLUSIVE) {

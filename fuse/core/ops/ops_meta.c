@@ -85,6 +85,10 @@ static bool may_be_in_use(const struct request *r)
 	       m->shell->kernel.has_submounts(m, r->parent, r->name);
 }
 
+/* After ETIMEDOUT, Debian's kernels would unmount everything at and below the name. So while the cluster does not
+ * respond, a known directory still seems to exist, and a file that is the target of a bind mount gives ENOMEM. A
+ * raftfs that does not run as root cannot see the bind mounts in other users' mount namespaces, so the kernel can
+ * still unmount those. */
 static void lookup_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;

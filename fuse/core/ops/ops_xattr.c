@@ -212,7 +212,11 @@ static void get_mount(fuse_req_t req, fuse_ino_t ino, size_t size)
 	reply_with_value(req, size, text, mount_xattr_format(&x, text));
 }
 
-/* See truncation_answers_capability(). */
+/* See truncation_answers_capability().
+ *
+ * Each open(2) with O_TRUNC causes this request, which the mount answers without the cluster.
+ * FUSE_HANDLE_KILLPRIV_V2 does not help: Linux 6.1 and 6.12 then skip the request only after a write through the
+ * page cache, and only until the next lookup. */
 static bool is_capability_check(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
 	const struct inode *i;
@@ -271,6 +275,7 @@ static void list_xattr_done(struct request *r, const struct fs_result *res)
 	buf_free(&shown);
 }
 
+/* Unlike on a local disk, a removed directory has no extended attributes. */
 void op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 {
 	const struct request_args a = {

@@ -448,7 +448,9 @@ static bool has_reached_start(const struct stream *s, const struct watch *w)
 }
 
 /* A client applies a message without an id to all its watches. If that would be wrong for one of
- * them, each of the others gets its own message. */
+ * them, each of the others gets its own message.
+ *
+ * The client gets all events up to the revision that the answer names before it gets the answer. */
 static void answer_progress_request(struct stream *s)
 {
 	const struct watch *w = s->watches;
@@ -465,6 +467,7 @@ static void answer_progress_request(struct stream *s)
 			report_progress(s, w->id);
 }
 
+/* If a watch starts in the future, its notifications begin when the node reaches that revision. */
 static void notify_progress(struct stream *s)
 {
 	s->progress_ms = s->all->now_ms + PROGRESS_MS;

@@ -285,6 +285,8 @@ static void describe_outcome(const struct tolerance *t, struct buf *out)
 		           t->failures == 1 ? "" : "s");
 }
 
+/* If the list of members is not certain, the sentence says "as far as this host can see". But partial_view stays
+ * false, so that alerts still fire. */
 static void describe_basis(const struct tolerance *t, struct buf *out)
 {
 	const struct tolerance_basis *b = &t->basis;

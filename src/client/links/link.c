@@ -169,7 +169,10 @@ void links_free(struct links *ls)
 
 /* ---- connecting ---- */
 
-/* The request that goes with a hello names no state for the node to check, and cannot follow a probe. */
+/* The request that goes with a hello names no state for the node to check, and cannot follow a probe.
+ *
+ * Without TLS, requests wait for the answer to the hello, because the client has not identified the node before.
+ * Mounts send nothing with the hello, because their first status request measures the distance to each node. */
 static bool may_ask_with_hello(const struct link *l)
 {
 	const struct links *ls = l->links;

@@ -12,7 +12,10 @@
 #define CLIENT_READER_RETRY_MS     5000u /* time until a reader asks for a refused session again */
 #define CLIENT_BYE_MS              1000u /* time limit for closing the session in client_close() */
 #define CLIENT_CROWD_ASK_MS 30000u /* time between status requests to a leader with a crowd */
-/* A leader counts as distant if connecting to it took this long. */
+/* A leader counts as distant if connecting to it took this long.
+ *
+ * A command that has succeeded, holds no locks and owns no files does not wait for a distant leader to confirm the
+ * end of its session. If the request is lost, the empty session expires. */
 #define CLIENT_DISTANT_MS 30u
 
 /* An outage can begin just before a keep-alive, so it uses up the session one period earlier. */

@@ -260,6 +260,8 @@ void gather_mounts(struct facts *f, uint64_t timeout_ms)
 		add_mount(f, f->host.mount, "");
 		f->mounts[0].is_of_host = true;
 	}
+	/* doctor checks every mount of this cluster on the host, including those that a user made or listed in
+	 * /etc/fstab. */
 	scan_table(f, "/proc/self/mounts", MOUNT_TYPE, note_mount);
 	scan_table(f, "/etc/fstab", "raftfs", note_missing_mount);
 	for (size_t i = 0; i < f->n_mounts && !interrupts_pending(); i++) {

@@ -9,6 +9,7 @@
 #include "../../wire/link/quality.h"
 #include "peer_health.h"
 
+/* Each node sends every other node a full-size packet this often. Mounts send one only when they reconnect. */
 #define PROBE_MS       5000u
 #define SPEED_PROBE_MS 2000u
 #define SPEED_WAIT_MS  6000u

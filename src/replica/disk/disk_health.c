@@ -65,7 +65,12 @@ void disk_health_note_log(struct disk_health *h, const struct wal_done *done)
 }
 
 /* Start the next probe if it is due. After an error, always probe with a write, because a read-only check cannot show
- * that the disk works again. */
+ * that the disk works again.
+ *
+ * An idle follower, witness or single node writes 4 KiB each minute, or 6 MB per day. An idle leader, or a node with
+ * a slow disk, writes every 3 seconds, or 118 MB per day. The file system's journal adds to that, and nodes probe
+ * more often while the sync latency varies. On a very busy host with ext4, a follower's device gets about 100 MB per
+ * day, and the leader's about 350 MB. */
 static void probe_if_due(struct disk_health *h)
 {
 	const uint64_t now = core_now_ms(h->core);

@@ -97,6 +97,7 @@ static uint64_t median_of(uint64_t *us, size_t n)
 
 /* ---- measuring ---- */
 
+/* The wait that Linux reports does not include all the time that a hypervisor takes away. */
 static bool is_mostly_cpu_wait(uint64_t us, uint64_t cpu_wait_us)
 {
 	return cpu_wait_us > us / 2;
@@ -263,6 +264,7 @@ static void judge_own_disk(struct slow_disk *s)
 		         (double)s->typical_us / 1000);
 }
 
+/* `raftctl transfer` without a node, and a leader that stops, avoid the voters that are marked as slow. */
 static void mark_slow_voters(const struct slow_disk *s)
 {
 	const struct raft_conf *conf = core_conf(s->core);
@@ -318,7 +320,10 @@ static void time_acknowledgements(struct slow_disk *s)
 }
 
 /* Choose the next leader: among the voters with a much faster disk, the one that acknowledges entries soonest. Returns
- * 0 if there is none, or if its acknowledgements take longer than a sync of this node's disk. */
+ * 0 if there is none, or if its acknowledgements take longer than a sync of this node's disk.
+ *
+ * Releases before 0.3 do not report their speed, so a leader does not choose them. A slow node that wins an
+ * election, or is given the leadership, hands it over again. */
 static raft_id choose_successor(const struct slow_disk *s)
 {
 	const uint64_t now_ns = core_now_ns(s->core);

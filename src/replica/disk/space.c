@@ -31,6 +31,8 @@
 #define UNCOMMITTED_PART      16
 #define UNCOMMITTED_BYTES_MIN (2 * RAFT_ENTRY_BYTES_MAX)
 #define UNCOMMITTED_BYTES_MAX (64u << 20)
+/* The log that is kept for followers takes at most 1/KEEP_PART of the disk, even if the setting keep_bytes is
+ * higher. */
 #define KEEP_PART             64
 #define HOLD_BYTES_MAX        (128u << 20)
 #define FLUSH_BYTES_MAX       (64u << 20)
@@ -502,6 +504,7 @@ static void limit_copies(struct space *s)
 		s->freeing_bytes_max = 0;
 }
 
+/* While there are snapshots and less than half of the reserve is free, the leader frees no removed files. */
 uint64_t space_freeing_bytes_max(const struct space *s)
 {
 	return s->freeing_bytes_max;

@@ -40,6 +40,8 @@ static void recall_cover(void *recall, uint64_t ino)
 	recall_right(recall, object_of_all_ranges(ino));
 }
 
+/* `raftctl lock list` revokes the full right of each file that has a cover, so that it shows the locks of the
+ * processes. */
 bool range_rights_allow_read(struct core *core, struct leases *ls, struct gate *g,
                              const struct fs_op *op)
 {

@@ -52,7 +52,10 @@ static const struct tariff of_file = {128, 600 * NS_PER_S, false, FILE_SLOTS},
  *
  * A job (terminal or script) that changes such a file or directory is called a *guest*. Each guest has a small bucket
  * of its own, so its first commands still get points. All guests that run the same program on the same file or
- * directory also share one bucket (of_all_guests). */
+ * directory also share one bucket (of_all_guests).
+ *
+ * New and large files do not count against the small rewrites of a directory's guest. When the shared bucket is
+ * full, a guest of a directory still keeps the versions that it replaces. */
 static const struct tariff of_dir_guest = {128, NS_PER_S / 4, true, OTHER_SLOTS},
                            of_file_guest = {32, 60 * NS_PER_S, false, OTHER_SLOTS},
                            of_all_guests = {64, NS_PER_S / 8, false, OTHER_SLOTS};

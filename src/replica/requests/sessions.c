@@ -166,7 +166,9 @@ static void propose_session_end_again(void *ctx, uint64_t id)
 	propose_expiry(ctx, id);
 }
 
-/* The clients that were turned away may pause before they try again. */
+/* The clients that were turned away may pause before they try again.
+ *
+ * The simulator has no handshakes, so tests/e2e/caching/test_crowds.py checks this rule. */
 void sessions_note_waiting_clients(struct sessions *ss)
 {
 	const uint64_t now = core_now_ms(ss->core);

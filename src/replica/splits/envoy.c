@@ -103,6 +103,9 @@ static void send_to_winner(const struct envoy *e, struct letter *l, const struct
 		send_letter(e, l, listed);
 }
 
+/* A stopped node also dials the addresses in its cluster file. Its report names the key that signed the winner's
+ * report, and each receiver checks that key itself. A standby that was removed while it was silent is in the record
+ * as lost, so it is dialled too. */
 static void send_round(const struct envoy *e, struct letter *l, bool has_news)
 {
 	const struct split_report *own = l->report;

@@ -94,7 +94,10 @@ static bool is_long_before(const struct record_stamp *change, const struct recor
 }
 
 /* Whether the history may be missing a change that the user command or job `a` made between the history point `p` and
- * the next point. */
+ * the next point.
+ *
+ * The node checks the points within 62 s of the command, and their tags rule out most false positives. A point from
+ * before protocol version 8 has no filters, and counts if several changes follow it. */
 static bool may_hide(const struct store *s, const struct record_point *p,
                      const struct past_activity *a)
 {

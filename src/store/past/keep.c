@@ -80,7 +80,10 @@ static bool removes_name(const struct store_note *note, const struct engine_reco
 
 /* Whether the changed record in `note` is the directory entry of a name whose hash collides with another name's. There
  * are two signs of that: the name was removed but left a placeholder entry, or its position (cookie) is not the first
- * one for its hash. */
+ * one for its hash.
+ *
+ * Names with the same hash can have a cookie in turn. So a comparison pairs entries by name, and the image of a name
+ * records only removals of that name. */
 static bool is_colliding(const struct store *s, const struct store_note *note)
 {
 	const struct engine_record *now = s->e->batch[note->change].record;

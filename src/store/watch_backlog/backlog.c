@@ -403,6 +403,8 @@ void store_backlog_add(struct store *s, const struct history_event *e)
 	evict_over_limits(h);
 }
 
+/* After a rename or a link, a file may be in a zone that is closed to a client. So events from before a later change
+ * of the rules can count as compacted for that client. A restart counts as such a rename. */
 void store_history_note_move(struct store *s)
 {
 	s->backlog->moved_at = s->pos.index;

@@ -17,6 +17,8 @@
 #include "claim.h"
 #include "volume.h"
 
+/* With TLS, the name is that of the certificate, or CERTIFICATE:NAME with --name. Without TLS, it is --name or the
+ * host name. */
 static void name_host(const struct machine *m, char name[SYNC_NAME_BYTES])
 {
 	const char *given = m->request.name;

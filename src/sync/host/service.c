@@ -48,6 +48,7 @@ static uint64_t find_number(const char *text, const char *name)
 
 /* ---- one unit ---- */
 
+/* sync does not watch a job, because a job is meant to exit. */
 static bool is_job(const char *text)
 {
 	return has_value(text, "RemainAfterExit", "no") &&

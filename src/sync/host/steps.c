@@ -90,6 +90,8 @@ static void show_output(const struct steps *s, char *output)
 	output[0] = '\0';
 }
 
+/* A command's output can contain secrets, so it stays in sync's log. Only --report-output publishes the last
+ * REPORTED_BYTES of a failed command's output. */
 static int explain_result(const struct attempt *a, const struct runner_result *r,
                           struct rfs_err *err)
 {

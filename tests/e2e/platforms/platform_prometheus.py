@@ -67,6 +67,8 @@ def work_until_scraped_twice(mount):
     wait_for(is_scraped, 150, "two samples of each node", every=0.5)
 
 
+# The dashboard's rates and latencies cover the last five minutes. They do not use $__rate_interval, because Grafana
+# computes that from its own settings, and assumes a scrape interval of 15 seconds.
 def check_dashboard():
     variable = next(v for v in DASHBOARD["templating"]["list"] if v["name"] == "cluster")
     metric, label = re.fullmatch(r"label_values\((\w+), (\w+)\)", variable["query"]["query"]).groups()

@@ -351,6 +351,8 @@ static int check_growth(const struct store *s, const struct record_quota *after)
 	return rc;
 }
 
+/* An entry saves its images at its end. So a record that the entry's cleanup has already changed is read from the
+ * engine's open batch. */
 static int load_steps(struct store *s, const struct fs_op *op, struct restoring *r)
 {
 	struct reader in = reader_of(op->txn.steps, op->txn.steps_len);
