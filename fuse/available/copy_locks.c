@@ -78,8 +78,6 @@ void copy_locks_want_released(struct copy_locks *l, const struct copy *c,
 	}
 }
 
-/* A file that was changed in the last seconds before an outage can keep the flag, although its writer has finished.
- * Shared locks of that file then wait until the outage ends. */
 void copy_locks_flag(struct copy_locks *l, struct copy_inode *n)
 {
 	if (!S_ISREG(n->attr.mode) ||

@@ -36,7 +36,10 @@ void copy_locks_free(struct copy_locks *l);
 void copy_locks_want_released(struct copy_locks *l, const struct copy *c,
                               struct inode_item **wanted);
 /* Set COPY_LOCKED in the copied file `n` if a writer may have left it half changed. `n` must have been fetched after
- * the list of locks was complete (on_listed). */
+ * the list of locks was complete (on_listed).
+ *
+ * A file that was changed in the last seconds before an outage can keep COPY_LOCKED, although its writer has finished.
+ * Shared locks of that file then wait until the outage ends. */
 void copy_locks_flag(struct copy_locks *l, struct copy_inode *n);
 
 #endif

@@ -149,8 +149,9 @@ static bool has_time_for_renewals(const struct quorum_monitor *q)
 	return q->patience_ms / 2 >= NOTICE_MS_MAX;
 }
 
-/* The probe for a quorum is sent if a program waits or a renewal is late, and otherwise every 5 s. With patience=
- * below 0.6, it is sent every 0.2 s. In a crowd, an undisturbed mount sends it every 30 s. */
+/* The read that tests for a quorum is due every READ_EVERY_MS. While no program waits and no renewal of the cache lease
+ * is late, the mount sends it only every SPACE_EVERY_MS, or every SPACE_EVERY_CROWD_MS in a crowd. Outside a crowd, a
+ * mount with patience= below 0.6 skips no read. */
 static bool may_skip_read(const struct quorum_monitor *q, uint64_t now_ms)
 {
 	const uint64_t age_ms = now_ms - q->answered_ms;

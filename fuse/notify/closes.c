@@ -89,8 +89,6 @@ static struct pending_close *find_or_add(struct closes *c, const struct closed_f
 	return p;
 }
 
-/* The mount tracks at most 32,768 files that other hosts have changed and still have open. Further files get
- * IN_CLOSE_WRITE after every write. */
 bool closes_add(struct closes *c, const struct closed_file *file, uint64_t session, uint64_t index)
 {
 	const struct pending_close *p = find_or_add(c, file, session, index);

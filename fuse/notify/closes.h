@@ -45,7 +45,10 @@ struct closes {
 	uint64_t pause_ms; /* time to wait before the next query to the leader */
 };
 
-/* Record that `session` changed the file in the log entry `index`. Returns false if too many files are tracked. */
+/* Record that `session` changed the file in the log entry `index`. Returns false if too many files are tracked.
+ *
+ * The limit is WRITERS_PAIRS_MAX files that other hosts have changed and still have open. Further files get
+ * IN_CLOSE_WRITE after every write. */
 bool closes_add(struct closes *c, const struct closed_file *file, uint64_t session, uint64_t index);
 /* Call this if IN_CLOSE_WRITE could not be raised for `file`. The event becomes due again with the leader's next
  * answer. */

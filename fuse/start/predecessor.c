@@ -61,7 +61,6 @@ static void on_handle_closed(uv_handle_t *h)
 	free(c);
 }
 
-/* After a failed handover, the old process kills the new one only if that may have the node's data directory. */
 static void drop_candidate(struct candidate *c)
 {
 	c->program->candidate = NULL;
@@ -72,7 +71,7 @@ static void drop_candidate(struct candidate *c)
 /* ---- a failed handover ---- */
 
 /* Start this process's node again after a failed handover. Kill the successor first, because it may hold
- * the node's port and data directory. */
+ * the node's port and data directory. No other failed handover kills the successor. */
 static void restart_node(struct candidate *c)
 {
 	if (c->pidfd >= 0 && syscall(SYS_pidfd_send_signal, c->pidfd, SIGKILL, NULL, 0) == 0)

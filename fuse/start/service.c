@@ -134,10 +134,7 @@ void service_close_taken(const int fds[SERVICE_FDS])
 }
 
 /* Look for the descriptors in the service manager first, even if this process uses a guardian. The previous raftfs may
- * be of release 0.2.0, which has no guardian.
- *
- * raftfs stores nothing in systemd's descriptor store if it has a guardian, but still takes what release 0.2.0 has
- * left there. */
+ * be of release 0.2.0, which has no guardian. */
 bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
 {
 	for (size_t i = 0; i < SERVICE_FDS; i++)

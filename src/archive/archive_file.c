@@ -76,9 +76,6 @@ static int open_replacement(struct archive_file *f, const char *path)
 	return -EPERM;
 }
 
-/* The disk needs space for both the previous and the new tar file. The new file gets the owner, mode and extended
- * attributes of the previous one. On a file system without O_TMPFILE, such as NFS, a killed export leaves
- * `.raftctl-export.*` beside the tar file, and an export to a directory leaves a partial file. */
 int archive_file_open(struct archive_file *f, const char *path)
 {
 	const bool is_stdout = strcmp(path, "-") == 0;

@@ -34,8 +34,8 @@ static FILE *open_plain(int fd, const struct backup_name *name, int key, struct 
 	return key >= 0 ? age_decrypt(key, fd, false, err) : NULL;
 }
 
-/* Without the attribute, the index of an encrypted backup can be read only if --identity names a key without a
- * passphrase or plugin. */
+/* Read the log index of a backup from its attribute INDEX_XATTR, or else from its contents. For the contents of an
+ * encrypted backup, --identity must name a key that needs no passphrase or plugin. */
 static void read_index(const char *dir, struct backup_name *name, int key)
 {
 	char *path = mem_printf("%s/%s", dir, name->text), text[INDEX_BYTES] = "";

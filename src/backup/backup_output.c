@@ -40,8 +40,8 @@ static int start_encrypting(struct backup_output *o, struct rfs_err *err)
 	return err->code;
 }
 
-/* The file has no name until it is verified. On a file system without O_TMPFILE, its name has ".partial" instead,
- * and the next daily run deletes such a file. */
+/* Create the backup's file, which has no name until it is verified. On a file system without O_TMPFILE, the file gets a
+ * temporary name with ".partial". The next daily backup deletes such a file if it is left behind. */
 static int open_output(struct backup_output *o, struct rfs_err *err)
 {
 	char *partial = mem_printf("%s" BACKUP_PARTIAL, o->path);

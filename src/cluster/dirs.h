@@ -20,8 +20,8 @@ int cluster_find_link(struct cluster *c, const char *path, size_t *n,
 
 const char *file_type_name(uint32_t mode); /* "file", "directory", "symlink" and so on */
 
-/* A walk lists this many subdirectories of a directory together. Uploads, and the rest of a value of more than 1
- * MiB, take one request at a time. */
+/* A tree walk requests the listings of this many subdirectories at a time. In contrast, an upload sends one request at
+ * a time, and so does the read of a value beyond its first MiB. */
 #define CLUSTER_DIRS_AHEAD 32u
 
 struct dir_list {

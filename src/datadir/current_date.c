@@ -15,9 +15,7 @@
 #define FILE_BYTES (3 * LINE_BYTES)
 
 /* The file is opened without O_TRUNC. The new contents are never shorter than the old ones, so one write replaces them
- * completely.
- *
- * The file has the system time, the boot id and CLOCK_BOOTTIME. Within one boot, the larger of the two ages counts. */
+ * completely. */
 void current_date_write(const char *dir, struct clock_moment at)
 {
 	char path[DATADIR_PATH_MAX], text[FILE_BYTES + 1];

@@ -11,6 +11,8 @@
 
 #include "../base/moment.h"
 
+/* Record the system time, the boot id and CLOCK_BOOTTIME. Within one boot, both clocks give an age of the data, and the
+ * larger age counts. */
 void current_date_write(const char *dir, struct clock_moment at);
 /* Returns zeros if the file is missing or damaged. */
 struct clock_moment current_date_read(const char *dir);

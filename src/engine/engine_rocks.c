@@ -499,10 +499,7 @@ static const struct engine_vtable rocks_vtable = {
 };
 
 /* After ENOSPC, RocksDB refuses writes until the disk has room for all write buffers (the reserve
- * of its SstFileManager), although they stay empty. So on a small disk the buffers must be small.
- *
- * Each of the three buffers takes 1/64 of the file system. Below 1 GiB, a table has a quarter of a buffer's size,
- * but at least 256 KiB. */
+ * of its SstFileManager), although they stay empty. So on a small disk the buffers must be small. */
 static size_t write_buffer_bytes(const char *dir)
 {
 	struct statvfs st;
@@ -532,11 +529,7 @@ static void set_small(rocksdb_options_t *o, size_t write_buffer)
 }
 
 /* Compactions rewrite the first two levels often, and these levels hold only about 300 MiB. So
- * they are compressed only on a small disk.
- *
- * Since 9.0, RocksDB merges level 0 into one table while that level is small: in 9.10 and 11.8, below 1/20 of the
- * next level. That table can have keys on both sides of the chunks' images, so its compaction rewrites them. This
- * costs writes, and loses no record. */
+ * they are compressed only on a small disk. */
 static void set_compression(rocksdb_options_t *o, int kind, size_t write_buffer)
 {
 	int first = write_buffer < WRITE_BUFFER_BYTES_MAX ? kind : rocksdb_no_compression;
@@ -544,13 +537,17 @@ static void set_compression(rocksdb_options_t *o, int kind, size_t write_buffer)
 	rocksdb_options_set_compression_per_level(o, (const int[]){first, first, kind}, 3);
 }
 
-/* Read RocksDB's release notes before using another of its features. From 7.8.0 to 11.13.0, they list faults in
- * these, none of which raftfs uses: writes through the memtable mixed with ingestion (fixed in 7.10); CompactRange
- * with change_level; range deletions; async_io; allow_ingest_behind; the import and export of column families;
- * universal, FIFO, tiered, round-robin, remote and resumed compactions; Iterator::Refresh, NewIterators,
- * CompactFiles, LockWAL, MultiScan, AbortAllCompactions and ClipColumnFamily; prefix extractors; checksums of whole
- * files; user timestamps and preserved write times; min_tombstones_for_range_conversion; reuse_manifest_on_open.
- * There is no merge operator and no blob file either. */
+/* Read RocksDB's release notes before you use another of its features. From 7.8.0 to 11.13.0, they list bugs in the
+ * following features, none of which raftfs uses:
+ * - writes through the memtable mixed with ingestion (fixed in 7.10), and allow_ingest_behind
+ * - CompactRange with change_level, CompactFiles and AbortAllCompactions
+ * - universal, FIFO, tiered, round-robin, remote and resumed compactions
+ * - range deletions, and min_tombstones_for_range_conversion
+ * - the import and export of column families, and ClipColumnFamily
+ * - Iterator::Refresh, NewIterators, MultiScan, async_io and prefix extractors
+ * - user timestamps, preserved write times, and checksums of whole files
+ * - LockWAL and reuse_manifest_on_open
+ * raftfs uses no merge operator and no blob files either. */
 static void set_options(struct engine_rocks *r)
 {
 	size_t write_buffer = write_buffer_bytes(r->dir);
@@ -559,6 +556,9 @@ static void set_options(struct engine_rocks *r)
 	rocksdb_options_set_create_if_missing(r->options, 1);
 	rocksdb_options_set_paranoid_checks(r->options, 1);
 	rocksdb_options_set_write_buffer_size(r->options, write_buffer);
+	/* Since 9.0, RocksDB merges level 0 into one table while that level is small (in 9.10 and 11.8: below 1/20 of
+	 * the next level). That table can have keys before and after those of the history's file chunks, so its
+	 * compaction rewrites these chunks. This costs writes, but loses no record. */
 	rocksdb_options_set_level0_file_num_compaction_trigger(r->options, LEVEL0_COMPACT);
 	/* Ingestion ignores a write stall, but a manual compaction would wait for its end, and could not be
 	 * stopped meanwhile. */
@@ -589,13 +589,15 @@ static void set_options(struct engine_rocks *r)
 	rocksdb_options_set_block_based_table_factory(r->options, r->table);
 }
 
-/* These known faults of RocksDB are harmless with 7.8.3 and 9.10.0. Neither version has the wrong keys of
- * auto_readahead_size (8.7 to 8.11), or the table writer that ignores an error (pull request 12281, fixed in 9.0).
- * Closing a read-only database can delete a writer's tables (fixed in 11.6), but both versions enable that cleanup
- * only in a writable open. The tables of failed jobs stay open (fixed in 9.9), which only uses disk space until the
- * next start. The MANIFEST code can hang after a failed consistency check (fixed in 11.12), which needs another
- * fault first. The checksums of format_version 5 do not cover a block's position; the check of the store has the
- * digest for that. */
+/* The following bugs of RocksDB do no harm with 7.8.3 and 9.10.0, the versions of Debian 12 and 13:
+ * - auto_readahead_size returns wrong keys (8.7 to 8.11). Neither version has that bug.
+ * - A table writer ignores an error (pull request 12281, fixed in 9.0). Neither version has that bug.
+ * - Closing a read-only database can delete a writer's tables (fixed in 11.6). Both versions enable that cleanup only
+ *   in a writable open.
+ * - The tables of failed jobs stay open (fixed in 9.9). That only uses disk space until the next start.
+ * - The MANIFEST code can hang after a failed consistency check (fixed in 11.12). That needs another fault first.
+ * - The checksums of format_version 5 do not cover a block's position. The check of the store finds a misplaced block
+ *   by the digest. */
 static struct engine_rocks *rocks_new(void)
 {
 	struct engine_rocks *r = mem_zalloc(sizeof(*r));

@@ -19,8 +19,10 @@
  * tables of the last level. kForceOptimized would spare those that it has just written, but it stops at the first of
  * them that follows an old table.
  *
- * kForce rewrites some tables twice. Before RocksDB 8.0 and 9.2, a manual compaction that waits for another one
- * cannot be cancelled, so a node that stops waits for its end. */
+ * The price of kForce is that it rewrites some tables twice.
+ *
+ * Older versions of RocksDB cannot cancel a manual compaction that waits for another one (fixed in 8.0 and 9.2). A node
+ * that stops must then wait for its end. */
 #define BOTTOMMOST_FORCE 2
 
 /* Returns the number in a table file name such as "000123.sst" or "/000123.sst", or 0 for any other name. */

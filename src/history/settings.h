@@ -64,7 +64,11 @@ struct history_use {
 	char path[];
 };
 
-/* Fill the empty `table`, the largest directory first. Free it even after an error. */
+/* Fill the empty `table`, the largest directory first. Free it even after an error.
+ *
+ * The sizes are estimates. A removed file counts for the last directory in which the history shows it. A short-lived
+ * file may be in no history point at all. It then counts for the deepest directory that contains all directories which
+ * changed at that time, and that can be the root. */
 int history_read_usage(struct cluster *cluster, struct history_use **table);
 void history_free_usage(struct history_use *table);
 

@@ -33,9 +33,6 @@ static int by_bytes(const struct history_use *a, const struct history_use *b)
 	return a->bytes != b->bytes ? (a->bytes < b->bytes ? 1 : -1) : strcmp(a->path, b->path);
 }
 
-/* The result is an estimate. A removed file counts for the last directory in which the history shows it. A
- * short-lived file may be in no point at all. It counts for the deepest directory that contains all directories
- * which changed at that time, and that can be the root. */
 int history_read_usage(struct cluster *cluster, struct history_use **table)
 {
 	struct cluster_pages p = {.op.kind = FS_OP_PAST_USAGE};

@@ -206,9 +206,6 @@ static void take_needed_dirs(const struct merge *m, const struct tree_name *b)
 		merge_set_verdict(b, MERGE_TAKE);
 }
 
-/* Changes with the same result are not a conflict. A file that an editor replaced counts as the same file. A file
- * that the cluster created and removed again counts as touched, but a directory does not. Without the history, a
- * chmod or chown of a directory is a conflict if the cluster added or removed a name in that directory. */
 int merge_choose(struct merge *m)
 {
 	int rc = 0;

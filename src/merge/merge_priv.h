@@ -194,12 +194,18 @@ int merge_write_pending(const struct merge *m);
 int merge_remove_pending(const struct merge *m);
 bool merge_is_pending(const struct merge *m, const struct tree_name *name);
 bool merge_needs_receipt(const struct merge *m);
-/* Record the merge `m` in the cluster. `merged` is the result of merge_decide() after the steps of `m`. */
+/* Record the merge `m` in the cluster. `merged` is the result of merge_decide() after the steps of `m`.
+ *
+ * The receipt has space for about 6,000 files. If a newer backup changes a file that did not fit, the next merge
+ * reports a conflict. */
 int merge_write_receipt(const struct merge *m, const struct merge *merged);
 
 /* ---- origins.c ---- */
 
-/* Pair the paths and the files of the two sides, read the ages of the backup's names, and fill struct merge_inode. */
+/* Pair the paths and the files of the two sides, read the ages of the backup's names, and fill struct merge_inode.
+ *
+ * Without the history, one of the last files that were created before the split can count as new. That happens if the
+ * backup's side both wrote and renamed it. */
 int merge_find_origins(struct merge *m);
 
 /* ---- removals.c ---- */
@@ -210,7 +216,12 @@ int merge_find_removals(const struct merge *m, uint64_t last_old);
 
 /* ---- choose.c ---- */
 
-/* Give each path a verdict, without regard to other paths. Sets `likeness` in the backup's files. */
+/* Give each path a verdict, without regard to other paths. Sets `likeness` in the backup's files.
+ *
+ * Changes of both sides are no conflict if they have the same result. A file that an editor replaced counts as the same
+ * file. A path counts as touched if the cluster created and removed a file there, but not if that was a directory.
+ * Without the history, a chmod or chown of a directory is a conflict if the cluster added or removed a name in that
+ * directory. */
 int merge_choose(struct merge *m);
 void merge_set_verdict(const struct tree_name *name, enum merge_verdict verdict);
 /* Whether the backup's name `b` is a directory that exists only for the files in it. Its removal is no change. */
@@ -223,7 +234,11 @@ int merge_find_wholes(const struct merge *m); /* sets merge_name.is_whole */
 /* ---- reconcile.c ---- */
 
 /* Turn MERGE_TAKE into MERGE_CONFLICT where a path belongs to another one that keeps the cluster's state. Fills
- * m->conflicts, m->kept and m->open_dirs. */
+ * m->conflicts, m->kept and m->open_dirs.
+ *
+ * Two further cases are conflicts, because they could expose a private file:
+ * - The backup's side changed a file in a private directory, and the cluster moved the file out of that directory.
+ * - The backup's side moved a file out of a directory that the cluster made private. */
 int merge_reconcile(struct merge *m);
 
 /* ---- protections.c ---- */

@@ -124,8 +124,6 @@ static int mark_gone(const struct merge *m)
 	return rc != 0 ? rc : merge_find_removals(m, last_of_backup);
 }
 
-/* Without the history, one of the last files created before the split counts as new if the backup's side both wrote
- * and renamed it. */
 int merge_find_origins(struct merge *m)
 {
 	const int rc = read_ages(m);

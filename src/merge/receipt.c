@@ -342,7 +342,6 @@ bool merge_needs_receipt(const struct merge *m)
 	return m->fit == MERGE_FITS && has_news && !merge_is_settled(m, m->backup.index);
 }
 
-/* The receipt has space for about 6,000 files. If a newer backup changes a further file again, that is a conflict. */
 int merge_write_receipt(const struct merge *m, const struct merge *merged)
 {
 	char name[NAME_BYTES];

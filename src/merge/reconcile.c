@@ -337,9 +337,6 @@ static void list_conflicts(struct merge *m, struct tree_name *root)
 	}
 }
 
-/* Two cases are conflicts because they could expose a private file: the backup's side changed a file in a private
- * directory out of which the cluster has moved it, or moved a file out of a directory that the cluster has made
- * private. */
 int merge_reconcile(struct merge *m)
 {
 	const int rc = mark_boundaries(m);

@@ -308,11 +308,13 @@ static int check_name(const struct merge *m, const struct tree_name *b)
 	return merge_is_unavailable(rc) ? 0 : rc;
 }
 
-/* The merge sees only the states that the history kept. A copy that the backup's side made under another name is a
- * new file. Without the history from the time of the split, a removed file can come back if the backup's side
- * removed it and created it again, or both renamed and replaced it. So the merge warns of each new name that it
- * copies into a directory in which the cluster added or removed a name. That warning does not change the exit
- * status. In such a directory, a new name is a conflict if it has probably replaced an older file, for example
+/* The merge sees only the states that the history has kept. A copy that the backup's side made under another name is a
+ * new file.
+ *
+ * Without the history from the time of the split, a file that the cluster removed can come back. That happens if the
+ * backup's side removed the file and created it again, or both renamed and replaced it. So the merge warns of each new
+ * name that it copies into a directory in which the cluster added or removed a name. That warning does not change the
+ * exit status. In such a directory, a new name is a conflict if it has probably replaced an older file, for example
  * because the backup's side replaced the whole directory. */
 int merge_find_removals(const struct merge *m, uint64_t last_old)
 {

@@ -24,8 +24,10 @@ static bool has_entry(const struct tree_name *dir, const char *text, bool is_dir
 	return name != NULL && trees_is_dir(name) == is_dir;
 }
 
-/* If the entries are in `.git`, the work tree belongs to the repository. A linked work tree does not. */
-/* Git recognizes its directory by these three entries too (gitrepository-layout(5)). */
+/* Git recognizes its directory by these three entries too (gitrepository-layout(5)).
+ *
+ * If that directory is named `.git`, the whole is the work tree around it. A linked work tree is not part of the
+ * whole. */
 static void mark_repositories(struct tree_name *root)
 {
 	MERGE_EACH_IN_TREE (dir, root)

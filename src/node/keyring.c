@@ -118,10 +118,11 @@ static bool is_present_key(const struct node *n, const char *key)
 	return authority_can_sign(&a);
 }
 
-/* The proof is saved in the file tls/proof. Below protocol version 7, a node gets the authority's key just after its
- * vote instead of just before. */
 /* Load the saved proof that this node is a voter (tls/voter_proof.h). If none is saved, create it with `key`, the
- * private key of the certificate authority, which may be "". */
+ * private key of the certificate authority, which may be "".
+ *
+ * The proof is in the file tls/proof. A node gets the authority's key just before it becomes a voter. Below protocol
+ * version 7, it gets the key just afterwards. */
 static void load_proof(struct node *n, const char *key)
 {
 	char *proof = n->identity.hello.voter_proof;

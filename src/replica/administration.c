@@ -86,8 +86,8 @@ static raft_id find_last_server(const struct raft_conf *conf, const struct wire_
 /* Nobody can repair the store of the last server, so a removal waits until that store is known to be intact. A leader
  * never removes itself, so the last server leads by then. Returns whether the client was asked to repeat its request.
  *
- * The client's timeout counts only the time without progress. A raftctl up to 1.2.0 can time out instead, but its
- * repeated command finds the result. */
+ * While the store is being checked, the client's timeout counts only the time without progress. A raftctl up to 1.2.0
+ * can time out during the check. The result counts for a minute, so a repeated command finds it. */
 static bool delay_removal(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
 {
 	const raft_id last = core_leads(r->core) ? find_last_server(core_conf(r->core), ask) : 0;

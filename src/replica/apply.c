@@ -264,10 +264,12 @@ static bool begin_group(struct replica *r)
 	return end_group(r);
 }
 
-/* The commit of a large entry has slices too. While an entry is paused, watches still get their heartbeats. A client
- * that has already seen a later state waits for a new leader that is still applying, as in an outage
- * (client/seen.h). Only a mount that waits for the claim of a revoked lock loses its cache lease meanwhile; it keeps
- * the lock. */
+/* Committing a large entry to the engine is split into slices too. Between two slices, watches still get their
+ * heartbeats.
+ *
+ * If a new leader is still applying a large entry, a client that has already seen a later state waits as in an outage
+ * (client/seen.h). Mounts keep their cache leases meanwhile, except for a mount that waits for the claim of a revoked
+ * lock. That mount loses its cache lease, but keeps the lock. */
 bool replica_apply(struct replica *r)
 {
 	if (core_is_mid_entry(r->core))

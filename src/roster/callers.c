@@ -11,7 +11,6 @@
 
 _Static_assert(CERT_WORD_MAX == ACCESS_NAME_BYTES_MAX, "a NAME fits into store_origin.author");
 
-/* The roster refuses a second key with the same hash. */
 struct fs_caller cert_caller(const struct cert_name *name, const char *key)
 {
 	struct fs_caller caller = {.is_limited = name->role < CERT_ADMIN};

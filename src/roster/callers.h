@@ -8,7 +8,9 @@
 
 /* Returns the identity by which the access rules refer to a certificate. If the cluster issues its own certificates,
  * `key` is the certificate's public key. Otherwise `key` is "", and all certificates with the same name have the same
- * identity. */
+ * identity.
+ *
+ * The identity is a hash. The roster refuses to admit a second key with the same hash. */
 struct fs_caller cert_caller(const struct cert_name *name, const char *key);
 
 /* Get the name that the history and events show as the author of a certificate's changes. That is normally the name in

@@ -647,7 +647,6 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 	return 0;
 }
 
-/* A join that fails and is undone gives its use back to the token. */
 int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err)
 {
 	struct roster_host *h = roster_find_key(r, key);

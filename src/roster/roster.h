@@ -136,8 +136,8 @@ struct roster {
 	/* Random; it tells apart clusters to which `init` was given the same name. 0: the name itself is
 	 * random, or a release before 0.4 has created the cluster. */
 	uint32_t cluster_id;
-	/* With this, `raftctl rejoin` recognizes a restored cluster, and finds the --after of the merge. Such a
-	 * cluster has no split record. */
+	/* A restored cluster has no split record. So `raftctl rejoin` uses `restored` to recognize such a cluster, and
+	 * to find the --after of the merge. */
 	struct roster_origin restored; /* the backup from which `init --restore` made this cluster */
 	struct roster_host *hosts;
 	size_t n_hosts;

@@ -2,7 +2,8 @@
  * influence the rollout, so the status is first computed from all hosts, and only then are these hosts hidden. A host
  * is never hidden if it holds an update slot, or if the current version is rejected because it failed on that host.
  *
- * If a removal lifted a rejection or freed a slot, a bad version could break one replacement host after another. */
+ * Removing a certificate neither lifts a rejection nor frees a slot. Otherwise a bad version could break one
+ * replacement host after another. */
 #ifndef RFS_SYNC_REMOVED_H
 #define RFS_SYNC_REMOVED_H
 

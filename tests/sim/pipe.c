@@ -264,8 +264,6 @@ static void check_greetings(void *pipe)
 		pipe_end(p, -ETIMEDOUT);
 }
 
-/* A pipe's buffers have no limit, as behind a proxy. A forwarded connection crosses only the client's line.
- * tests/unit/test_link_window.c models TCP's slow start. */
 struct pipe *pipe_dial(struct sim *s, unsigned from_line, unsigned to_line,
                        const struct pipe_handler *handler, void *ctx)
 {

@@ -18,7 +18,10 @@ struct pipe_handler {
 	void (*on_end)(void *ctx, int code);
 };
 
-/* Open a pipe. The returned pointer stays valid until the end of the run, even after the pipe is closed. */
+/* Open a pipe. The returned pointer stays valid until the end of the run, even after the pipe is closed.
+ *
+ * The buffers of a pipe have no limit, as behind a proxy. A forwarded connection crosses only the client's line. Pipes
+ * do not model TCP's slow start; tests/unit/test_link_window.c does. */
 struct pipe *pipe_dial(struct sim *s, unsigned from_line, unsigned to_line,
                        const struct pipe_handler *handler, void *ctx);
 /* Close the pipe, unless it is already closed. on_end is called with `code` in a later event. */

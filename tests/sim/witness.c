@@ -86,7 +86,6 @@ void witness_check_store(const struct sim_node *v)
 		sim_fail(v->sim, "the witness is a %s", raft_role_name(v->role));
 }
 
-/* A full disk of the witness must cost the history no point and no contents. */
 bool witness_is_full(const struct sim *s)
 {
 	return s->plan.full_witness != 0 && !s->calm && s->now_us > s->ends_us - s->plan.run_us / 2;
@@ -200,8 +199,6 @@ static uint64_t choose_settle_us(const struct sim *s)
 	return s->plan.old_message != 0 ? sim_news_us(s) : SETTLE_US;
 }
 
-/* After one more failure, a leader must commit within FAILOVER_US, plus the time in which a restarted node applies
- * its log again. */
 void witness_try_failure(struct sim *s)
 {
 	struct sim_node *v = &s->nodes[rng_below(&s->rng, s->plan.nodes)];

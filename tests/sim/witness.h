@@ -18,7 +18,9 @@ void witness_check_message(const struct sim_node *from, const struct sim_node *t
 /* Check that a roster of certificates for the witness has no secrets, and lists only nodes. */
 void witness_check_roster(struct sim *s, const struct wire_roster *m);
 void witness_check_store(const struct sim_node *v);
-/* Whether the witness's disk is full now. With the setting `full_witness`, it fills up halfway through the faults. */
+/* Whether the witness's disk is full now. With the setting `full_witness`, it fills up halfway through the faults.
+ *
+ * The history must lose no point and no contents because of that. */
 bool witness_is_full(const struct sim *s);
 void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes);
 /* Whether the cluster would keep working if node `v` lost its log. The witness cannot supply lost entries, because it
@@ -29,7 +31,10 @@ bool witness_is_covered_without(const struct sim_node *v);
  * store could become the only copy of a write while the other server is away, which makes two failures. */
 bool witness_misses(const struct sim_node *v, const struct sim_message *m);
 /* Call this when the cluster is healthy at the end of a simulation. It crashes a random node during writes, and checks
- * that the others go on, even after their leader has restarted. */
+ * that the others go on, even after their leader has restarted.
+ *
+ * A leader must commit within FAILOVER_US of each failure, plus the time that a restarted node needs to apply its log
+ * again. */
 void witness_try_failure(struct sim *s);
 
 #endif

@@ -302,9 +302,6 @@ static bool may_send_timed_reply(const struct request *r, uint64_t now_ms, uint6
 	return t->tid == 0 && m->kernel_cache.hold_until_ms == 0;
 }
 
-/* These get no timeout: files that are mapped or open for writing here; files that the certificate may not write,
- * because access(2) must fail; all attributes with -o acl; all names with -o notify; threads of other PID
- * namespaces; and everything before Linux 5.11. */
 struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct fs_attr *attr)
 {
 	struct mount *m = r->mount;

@@ -23,7 +23,11 @@ struct kernel_timeouts {
 };
 
 /* Choose the cache timeouts for the reply to the LOOKUP or GETATTR `r`, which found `attr`. The caller must send the
- * reply immediately afterwards. */
+ * reply immediately afterwards.
+ *
+ * The kernel may cache nothing before Linux 5.11, or for a thread of another PID namespace. It may cache no names with
+ * -o notify, and no attributes with -o acl. Nor may it cache the attributes of a file that is mapped or open for
+ * writing on this mount, or that the mount's certificate may not write. */
 struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct fs_attr *attr);
 
 /* Call this for each request of thread `tid`. A new request proves that the thread has processed its previous reply, so

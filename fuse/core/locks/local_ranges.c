@@ -17,9 +17,6 @@ bool local_ranges_owner_is_new(const struct request *r)
 	return true;
 }
 
-/* The mount does not keep the right without a cache lease, or if another host has asked for a conflicting lock
- * within the last second. Nor does it if the file is mapped for writing, or if a program tests for a write lock with
- * F_GETLK. SQLite does that in each query with journal_mode=PERSIST. */
 void local_ranges_ask_for_right(const struct request *r, struct fs_op *op)
 {
 	const struct held_lock *l;

@@ -110,9 +110,6 @@ static uint64_t count_locks(const struct mount *m)
 	return n;
 }
 
-/* With the default session timeout, a broken lock is reported within 5 seconds, plus a second for each 32 locks of
- * the mount. A change of the file reports it at once. If the program unlocks earlier without a change, nothing is
- * logged. */
 void lock_probes_on_timer(struct mount *m)
 {
 	const uint64_t session_ms = client_get_opts(m->client)->session_timeout_ms;

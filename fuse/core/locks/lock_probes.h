@@ -12,7 +12,11 @@
 
 /* Ask the leader whether this mount's locks still exist. Skip the locks that were checked recently. Also update the
  * list of lost locks (lost_locks.h), which the mount reports to the nodes. Call this when MOUNT_TIMER_LOCKS expires.
- * That timer runs while the mount holds locks. */
+ * That timer runs while the mount holds locks.
+ *
+ * With the default session timeout, the mount notices a broken lock within 5 seconds, plus a second for each 32 of its
+ * locks. It notices at once if the holder changes the file. If the holder unlocks before either happens, the mount logs
+ * nothing. */
 void lock_probes_on_timer(struct mount *m);
 void lock_probes_cancel(struct mount *m);
 

@@ -130,10 +130,6 @@ static uint32_t list_open(const struct mount *m, const struct held_lock *first[O
 	return n;
 }
 
-/* The report ends when the program unlocks or closes the file, and it survives a handover. A broken lock is also no
- * longer reported once the program locks the file again. Its changes succeed again when it has unlocked or locked
- * all its former bytes. `raftctl status` shows the first lock's names only to the roles admin and node, and to the
- * mount's own certificate. */
 struct wire_lost_locks lost_locks_find_open(const struct mount *m)
 {
 	const struct held_lock *first[OPEN_LINES_MAX];

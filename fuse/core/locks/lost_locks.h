@@ -15,7 +15,14 @@ void lost_locks_report(struct mount *m, struct held_lock *l);
  * session is still alive. */
 void lost_locks_note_break(struct mount *m, struct held_lock *l);
 
-/* Count the lost locks whose files are still open. Their programs get ESTALE until they are restarted. */
+/* Count the lost locks whose files are still open. Their programs get ESTALE until they are restarted.
+ *
+ * A lock counts until its program unlocks or closes the file, also across a handover. A lock that `raftctl lock break`
+ * has revoked also stops counting when the program locks the file again. The program's changes succeed again once it
+ * has unlocked or locked all its former bytes.
+ *
+ * The result also describes the first of these locks. `raftctl status` shows that text only to the roles admin and
+ * node, and to the mount's own certificate. */
 struct wire_lost_locks lost_locks_find_open(const struct mount *m);
 
 /* Append the lines about lost locks to .raft/status. Only root and the user of raftfs get the names of the files and

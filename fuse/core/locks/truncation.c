@@ -152,8 +152,6 @@ static void note_mtime_set(struct inode *i, int64_t mtime_ns)
 	}
 }
 
-/* For example, if access is revoked between open(2) and the first write, close(2) fails with EACCES, and the file
- * keeps its old contents. */
 void truncation_fail(struct file *f)
 {
 	if (f->truncation.state != TRUNCATION_NONE)

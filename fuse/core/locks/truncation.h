@@ -42,7 +42,10 @@ struct fs_op truncation_op(const struct mount *m, const struct file *f);
 /* Called for each request with an inode, before the reply. */
 void truncation_note_end(const struct request *r, const struct fs_result *res);
 
-/* A request that needed the truncation of `f` has failed. */
+/* A request that needed the truncation of `f` has failed.
+ *
+ * That happens, for example, if access is revoked between open(2) and the first write. close(2) then fails with EACCES,
+ * and the file keeps its old contents. */
 void truncation_fail(struct file *f);
 
 /* Thread `tid` closes a descriptor of `f`. Returns whether the truncation must be sent now. */

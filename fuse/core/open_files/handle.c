@@ -136,7 +136,6 @@ void file_fill_reply(const struct mount *m, struct file *f, const char *name,
 	              f->truncation.state == TRUNCATION_NONE && !m->has_byte_locks;
 }
 
-/* With a timeout= below a minute, blocks stay small, because a large write could exceed it on a slow link. */
 bool file_wants_large_blocks(const struct mount *m, const struct inode *i)
 {
 	if (m->options->has_timeout && m->options->timeout_ms < LARGE_WRITE_MS)

@@ -96,7 +96,9 @@ void file_fill_reply(const struct mount *m, struct file *f, const char *name,
 /* Whether stat(2) should ask for the largest writes, because each write(2) costs a round trip. That is so while the file
  * is open on this mount, but neither for reading nor for appending. A reader would size its buffer accordingly, and
  * fetch all of it for each random read. The kernel may split an unaligned write of that size, so appended records of
- * several programs could mix. */
+ * several programs could mix.
+ *
+ * Returns false with a timeout= below a minute, because a large write could exceed that timeout on a slow link. */
 bool file_wants_large_blocks(const struct mount *m, const struct inode *i);
 
 /* Whether the file has lost its last name, and is not open on this mount. */

@@ -11,9 +11,6 @@
 
 /* ---- reporting to the leader ---- */
 
-/* Before Linux 6.18, a mount cannot tell whether a file that another host has removed is still bind-mounted here, or
- * open with O_PATH. So it keeps the 4,096 most recently removed files usable, up to 16 MiB together, unless the
- * nodes' disks are nearly full. Older ones can give ESTALE. Files that are open in the normal way do not count. */
 static void ask_kernel_to_drop_unused(struct mount *m)
 {
 	struct buf inos = {0};

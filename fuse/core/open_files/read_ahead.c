@@ -27,9 +27,6 @@ bool read_ahead_is_due(const struct read_ahead *a)
 	       a->offset >= a->paused_until;
 }
 
-/* Only a read-only open file whose inode the leader has granted reads ahead. Nothing is read ahead below about 2
- * Mbit/s. If a file has filled its quarter of the cache, a read of 256 KiB or more displaces the part that the
- * program has just passed. */
 uint64_t read_ahead_choose(struct read_ahead *a, uint64_t room, uint64_t now_ms)
 {
 	const uint64_t run_bytes = a->offset - a->first_offset;

@@ -23,7 +23,11 @@ struct read_ahead {
 void read_ahead_note_read(struct read_ahead *a, uint64_t offset, uint64_t size, uint64_t now_ms);
 /* Whether the run is long enough for read_ahead_choose(). */
 bool read_ahead_is_due(const struct read_ahead *a);
-/* Returns how many bytes to fetch for the latest read. `room`: see client_room_to_read_ahead(). */
+/* Returns how many bytes to fetch for the latest read. `room`: see client_room_to_read_ahead().
+ *
+ * The mount reads ahead only if the file is open read-only, and the leader has granted its inode to the cache. It does
+ * not read ahead for a run that is slower than about 2 Mbit/s. One file may fill a quarter of the cache. After that, a
+ * read of 256 KiB or more evicts the part that the program has just read. */
 uint64_t read_ahead_choose(struct read_ahead *a, uint64_t room, uint64_t now_ms);
 
 #endif

@@ -24,8 +24,8 @@ void reading_note_lock(struct mount *m, pid_t tid)
 	m->lockers[(unsigned)tid % MOUNT_LOCKERS] = (struct last_lock){tid, ++m->locks_seq};
 }
 
-/* A thread that has locked any file of this mount since it began to read gets the latest version. Another thread's
- * lock has that effect only if both use the same descriptor. */
+/* Whether the calling thread has locked any file of this mount since it began to read this one. The thread then gets
+ * the latest version. Another thread's lock has that effect only if both threads use the same descriptor. */
 static bool has_locked_since(const struct read_call *c)
 {
 	const struct last_lock *l = &c->mount->lockers[(unsigned)c->tid % MOUNT_LOCKERS];

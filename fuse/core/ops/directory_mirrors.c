@@ -44,10 +44,13 @@ static void note_grant(const struct request *r, const struct open_directory *d, 
 	lost_locks_note_grant(r, l);
 }
 
-/* If the lock stays taken, the holder's calls fail with ENOLCK, and .raft/last_error says why. Before Linux 7.3, a
- * path through a subdirectory can fail with ENOMEM instead. A program that does not hold the lock is never refused.
- * A holder that loses the lock gets ESTALE for each change, or EROFS if the change was waiting for the end of an
- * outage. */
+/* Handle the result of a mirror's LOCK.
+ *
+ * If another host keeps the lock, the calls of the local holder fail with ENOLCK, and .raft/last_error says why. Before
+ * Linux 7.3, a path through a subdirectory can fail with ENOMEM instead. The calls of other programs are never refused.
+ *
+ * If the holder later loses the lock, each of its changes fails with ESTALE. A change that was waiting for the end of
+ * an outage fails with EROFS. */
 static void lock_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
@@ -175,8 +178,7 @@ void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 /* If the holder has no descriptor any more, another process may have inherited it. The mirror then lasts until the
  * kernel releases the open file.
  *
- * RELEASEDIR ends a mirror, and so does a check of the holder's descriptor every 100 ms. A handover and an outage
- * keep a mirror like the lock of a file. */
+ * The timer calls this every 100 ms for each mirror. */
 static void check_mirror(struct mount *m, struct open_directory *d)
 {
 	if (directory_locks_check_holder(m, d) == FLOCK_NOT_EXCLUSIVE) {

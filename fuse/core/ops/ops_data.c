@@ -466,10 +466,12 @@ static void flush_done(struct request *r, const struct fs_result *res)
 /* close(2) of one descriptor: first the truncation, then the UNLOCK. After a handover it continues at
  * its step, because /proc may now show other descriptors.
  *
- * Each close(2) of a writable file sends this request. FOPEN_NOFLUSH would save it, but the truncation and the
- * UNLOCK would then happen after close(2) has returned. On Debian's kernels, close(2) also waits until another
- * program's write(2) to the file has returned. If a program opens a file with O_TRUNC, calls fstat(2) and closes it
- * without writing, the file gets its times from this host's clock, even if another host writes during close(2). */
+ * The kernel sends FLUSH for each close(2) of a writable file. FOPEN_NOFLUSH would save that request, but the
+ * truncation and the UNLOCK would then happen after close(2) has returned. On Debian's kernels, close(2) also waits
+ * until another program's write(2) to the file has returned.
+ *
+ * A program may open a file with O_TRUNC, call fstat(2), and close the file without writing. The file then gets its
+ * times from this host's clock, even if another host writes during close(2). */
 void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);

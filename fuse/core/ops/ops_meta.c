@@ -55,7 +55,11 @@ static void lookup_dots(struct mount *m, fuse_req_t req, fuse_ino_t ino, bool pa
 
 /* The cluster has not answered a lookup, and the kernel would drop the name after an error; see
  * submounts.h. A directory keeps its name, because getcwd(3) needs it, and the next request of the
- * system call fails instead. Returns false if the name may be dropped. */
+ * system call fails instead. Returns false if the name may be dropped.
+ *
+ * If the lookup failed with ETIMEDOUT, Debian's kernels would unmount everything at and below the name. So a known
+ * directory still seems to exist, and a file that is the target of a bind mount gives ENOMEM. Without root, raftfs
+ * cannot see the bind mounts in other users' mount namespaces, so the kernel can still unmount those. */
 static bool keep_name(struct request *r)
 {
 	struct mount *m = r->mount;
@@ -85,10 +89,6 @@ static bool may_be_in_use(const struct request *r)
 	       m->shell->kernel.has_submounts(m, r->parent, r->name);
 }
 
-/* After ETIMEDOUT, Debian's kernels would unmount everything at and below the name. So while the cluster does not
- * respond, a known directory still seems to exist, and a file that is the target of a bind mount gives ENOMEM. A
- * raftfs that does not run as root cannot see the bind mounts in other users' mount namespaces, so the kernel can
- * still unmount those. */
 static void lookup_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;

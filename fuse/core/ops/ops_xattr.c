@@ -214,8 +214,8 @@ static void get_mount(fuse_req_t req, fuse_ino_t ino, size_t size)
 
 /* See truncation_answers_capability().
  *
- * Each open(2) with O_TRUNC causes this request, which the mount answers without the cluster.
- * FUSE_HANDLE_KILLPRIV_V2 does not help: Linux 6.1 and 6.12 then skip the request only after a write through the
+ * The kernel asks for security.capability in each open(2) with O_TRUNC, and the mount answers without the cluster.
+ * FUSE_HANDLE_KILLPRIV_V2 would not save the request: Linux 6.1 and 6.12 then skip it only after a write through the
  * page cache, and only until the next lookup. */
 static bool is_capability_check(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {

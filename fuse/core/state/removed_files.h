@@ -14,6 +14,8 @@
 #include "inodes.h"
 #include "kernel_inodes.h"
 
+/* The limits for doubtful files. Such a file may be bind-mounted here, or open with O_PATH. Beyond these limits, using
+ * an older one can fail with ESTALE. */
 #define DOUBTFUL_FILES_MAX 4096u
 #define DOUBTFUL_BYTES_MAX (16u << 20)
 

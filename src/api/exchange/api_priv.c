@@ -124,10 +124,9 @@ static struct budget budget_of_mib(const struct api *a, size_t account, size_t s
 	                       .room_bytes = room << 20, .shell = &a->shell};
 }
 
-/* `buffers` has the small requests and answers. The node ends the oldest requests if the small ones take 64 MiB, or
- * if unsent answers take 128 MiB. When memory is short, it aborts the requests and watches of clients that have
- * stalled for 5 s, or that read less than about 100 KB a second. A JSON client then gets no code, because the node
- * closes the connection. */
+/* If small requests take 64 MiB, or unsent answers take 128 MiB, the node ends the oldest requests (exchange.c). While
+ * memory is short, it also aborts the requests and watches of clients that have stalled for 5 s, or that read less than
+ * about 100 KB a second. A JSON client then gets no error code, because the node closes its connection. */
 void api_init_budgets(struct api *a)
 {
 	a->requests = budget_of_mib(a, 8, 16, 32);

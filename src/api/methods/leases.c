@@ -148,7 +148,7 @@ static void answer_leases(struct call *c)
 	}
 }
 
-/* As in etcd, the list begins with the lease that expires next. */
+/* List all leases. As in etcd, the list begins with the lease that expires next. */
 void method_leases(struct call *c)
 {
 	(void)body_next(&c->body);

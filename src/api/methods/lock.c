@@ -242,7 +242,7 @@ static void find_blocker(struct call *c)
 /* End the wait, and answer the request. `create_revision` is that of the waiter's key. It is 0 if the key is gone, and
  * then the request fails.
  *
- * The key is gone if it was deleted or its lease has expired. The code is then 2 (Unknown). */
+ * The key is gone if a client deleted it, or if its lease expired. The request then gets code 2 (Unknown). */
 static void end_waiting(struct call *c, uint64_t create_revision)
 {
 	const bool is_campaign = c->variant;

@@ -450,7 +450,8 @@ static bool has_reached_start(const struct stream *s, const struct watch *w)
 /* A client applies a message without an id to all its watches. If that would be wrong for one of
  * them, each of the others gets its own message.
  *
- * The client gets all events up to the revision that the answer names before it gets the answer. */
+ * take_step() calls this only when no watch lags. So the client first gets all events up to the revision in the
+ * answer. */
 static void answer_progress_request(struct stream *s)
 {
 	const struct watch *w = s->watches;
@@ -467,7 +468,8 @@ static void answer_progress_request(struct stream *s)
 			report_progress(s, w->id);
 }
 
-/* If a watch starts in the future, its notifications begin when the node reaches that revision. */
+/* Send the periodic message of progress_notify. A watch that starts at a future revision gets none until the node has
+ * reached that revision. */
 static void notify_progress(struct stream *s)
 {
 	s->progress_ms = s->all->now_ms + PROGRESS_MS;

@@ -67,10 +67,6 @@ size_t watch_bytes(const struct watch *w)
 
 /* ---- rights ---- */
 
-/* A watch ends if the client loses access to the key at which its range starts. If the client gains or loses access
- * to another directory in the range, the watch continues, and does not report those keys as created or deleted. A
- * watch or a serializable read still works until its node has learned of the revocation. An answer that is being
- * sent is completed, unless the certificate itself is revoked. */
 bool watch_is_permitted(const struct watch *w, const struct access_view *view)
 {
 	return view == NULL || access_level_of_key(view, etcd_path_of(w->range.key)) >= ACCESS_READ;

@@ -27,7 +27,13 @@ struct watch *watch_parse(struct body_message m, enum etcd_dialect dialect);
 /* Without start_revision, the watch begins after the present revision. */
 void watch_begin(struct watch *w, struct store *s, struct fs_caller caller);
 size_t watch_bytes(const struct watch *w); /* its memory */
-/* Whether the client may have this watch. Like a RANGE, a watch must begin at a readable key. */
+/* Whether the client may have this watch. Like a RANGE, a watch must begin at a readable key.
+ *
+ * A running watch ends if the client loses access to that key. If the client gains or loses access to another directory
+ * in the range, the watch continues, and does not report those keys as created or deleted.
+ *
+ * A watch or a serializable read still works until its node has learned of the revocation. An answer that is being sent
+ * is completed, unless the certificate itself is revoked. */
 bool watch_is_permitted(const struct watch *w, const struct access_view *view);
 
 /* The history as one client may see it. Valid as long as the result of store_view_of(). */

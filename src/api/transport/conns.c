@@ -386,7 +386,8 @@ static bool close_idlest(struct api_conns *all, unsigned states)
 	return true;
 }
 
-/* This allows about 8,000 connections, or 2,700 with HTTP/1. Beyond that, the node closes idle ones. */
+/* Whether the API has enough file descriptors for another connection. Its largest share of descriptors (node/files.c)
+ * allows about 8,000 connections, or 2,700 with HTTP/1. */
 static bool has_files_for_another(const struct api_conns *all)
 {
 	unsigned direct = all->count[STATE_TAKEN_OVER] + all->count[STATE_HTTP2];

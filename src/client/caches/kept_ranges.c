@@ -158,8 +158,6 @@ static void continue_recall(struct kept_ranges *k, const struct kept_terms *t, s
 	}
 }
 
-/* If the nodes refuse the claim of a shared lock, its holder gets ESTALE for reads, and EAGAIN or EDEADLK for
- * further locks. */
 void kept_ranges_take_result(struct kept_ranges *k, const struct kept_terms *t,
                              const struct fs_op *op, int err)
 {

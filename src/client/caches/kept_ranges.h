@@ -46,7 +46,10 @@ bool kept_ranges_doubt(const struct kept_ranges *k, const struct kept_terms *t, 
 /* The cache has dropped `object`, which may be OBJECT_ALL. */
 void kept_ranges_note_drop(struct kept_ranges *k, const struct kept_terms *t, uint64_t object);
 bool kept_ranges_are_recalling(const struct kept_ranges *k);
-/* Handle the result of a request for bytes with the owner REQ_CLAIMS_LOCK. */
+/* Handle the result of a request for bytes with the owner REQ_CLAIMS_LOCK.
+ *
+ * If the nodes refuse the claim of a shared lock, the lock's holder gets ESTALE for reads, and EAGAIN or EDEADLK for
+ * further locks. */
 void kept_ranges_take_result(struct kept_ranges *k, const struct kept_terms *t,
                              const struct fs_op *op, int err);
 

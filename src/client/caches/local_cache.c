@@ -67,9 +67,10 @@ void local_cache_prepare(const struct local_cache *lc, struct client_req *r, con
 	q->min_index = lc->nearest->index_seen;
 }
 
-/* Nodes of release 0.4.0 send no lists and grant nothing, so the cache stays empty with them. If access rules limit
- * the mount, it also drops everything for a changed name in a directory that no longer exists, or of which it sees
- * only some names. */
+/* Drop the objects that a reply lists as changed. If access rules limit the mount, the list can say "everything". That
+ * happens for a changed name in a directory that no longer exists, or of which the mount may see only some names.
+ *
+ * Nodes of release 0.4.0 send no such list and grant nothing, so the cache stays empty with them. */
 static void drop_changed(struct local_cache *lc, const struct wire_changed *changed)
 {
 	struct reader objects = reader_of(changed->objects, changed->objects_len);

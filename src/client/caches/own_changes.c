@@ -46,8 +46,6 @@ static void repeat_change(struct contents *contents, const struct fs_op *op,
 		contents_update(contents, res->value, written);
 }
 
-/* A rename, a link and new attributes leave the cached contents as they are. A leader before release 1.3.0 does not
- * name the version that a change has replaced, so the mount then keeps only the written bytes. */
 void own_changes_take_reply(struct cache *c, const struct fs_op *op, const struct wire_reply *reply)
 {
 	const struct fs_result *res = &reply->result;

@@ -12,7 +12,10 @@ struct cache;
 
 /* Call this before the cache drops the objects that the change `op` touches. */
 void own_changes_begin(struct cache *c, const struct fs_op *op);
-/* Call this with each reply to `op`, before the cache gets the reply's inodes. */
+/* Call this with each reply to `op`, before the cache gets the reply's inodes.
+ *
+ * A rename, a link and new attributes leave the cached contents as they are. A leader before release 1.3.0 does not say
+ * which version a write has replaced, so the cache then keeps only the written bytes. */
 void own_changes_take_reply(struct cache *c, const struct fs_op *op,
                             const struct wire_reply *reply);
 

@@ -33,9 +33,6 @@ static bool may_have_privileges(struct cache *c, const struct fs_attr *attr)
 	return !cache_answer(c, &read, &res) || res.err != -ENODATA;
 }
 
-/* A directory that etcd's API has created vanishes with its last key unless it has been changed, so its change is
- * always sent. Before protocol version 9, the mount cannot recognize such a directory, and sends the changes of all
- * directories. */
 bool redundant_is_proven(struct cache *c, const struct fs_op *op)
 {
 	const struct object_inode *n = is_chmod_or_chown(op) ? cache_find_inode(c, op->ino) : NULL;

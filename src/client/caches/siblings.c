@@ -74,8 +74,8 @@ static uint64_t count_wanted_names(struct siblings *s, struct cache *c, uint64_t
 	return n->entries;
 }
 
-/* A batch continues with up to 16 siblings. The limits of a batch (prefetch.c) hold for all its directories
- * together. */
+/* Extend the batch `ask` by up to WIRE_SIBLINGS_MAX siblings of its directory. The limits of a batch (prefetch.c) apply
+ * to all its directories together. */
 static void add_siblings(struct siblings *s, struct cache *c, enum batch_kind kind,
                          struct wire_prefetch *ask, uint64_t now_ms)
 {

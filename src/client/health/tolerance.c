@@ -285,8 +285,6 @@ static void describe_outcome(const struct tolerance *t, struct buf *out)
 		           t->failures == 1 ? "" : "s");
 }
 
-/* If the list of members is not certain, the sentence says "as far as this host can see". But partial_view stays
- * false, so that alerts still fire. */
 static void describe_basis(const struct tolerance *t, struct buf *out)
 {
 	const struct tolerance_basis *b = &t->basis;
@@ -310,6 +308,8 @@ static void describe_basis(const struct tolerance *t, struct buf *out)
 		buf_printf(out, ". If the members have changed since, other hosts may have a quorum");
 }
 
+/* If the list of members may be outdated, the verdict says "as far as this host can see". That alone does not set
+ * is_partial (the field and metric partial_view), so alerts still fire. */
 void tolerance_describe(const struct tolerance *t, struct buf *out)
 {
 	const bool is_uncertain = t->is_partial || t->basis.may_be_outdated;

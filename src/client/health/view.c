@@ -37,7 +37,7 @@ const char *node_health_name(enum node_health health)
  * no health report. From FEATURE_COMPARISON on, m->run (the id of the member's process) is set if messages arrive. An
  * earlier status only says whether the connection is up.
  *
- * Releases before 1.0.0 send no health reports, and ignore them. Their status still names the nodes that they hear. */
+ * Releases before 1.0.0 also ignore the health reports of other nodes. */
 static bool old_node_hears(const struct wire_status *st, const struct wire_member *m)
 {
 	return st->protocol_version >= FEATURE_COMPARISON && st->run != 0 ? m->run != 0 : m->up;
@@ -244,9 +244,12 @@ static bool may_run(const struct survey *s, raft_id id)
 	return false;
 }
 
-/* A node sends no comparison while its term is not on disk, or to a node that its log does not list. It sends its
- * report about disk space instead, as a keep-alive. Releases up to 1.1.0 stay silent then, and can appear as down. A
- * node whose connections the others refuse, for example because it lost its data, is unreachable, and not down. */
+/* Decide whether a silent node is down, or only unreachable. A node is unreachable if the others refuse its
+ * connections, for example because it lost its data.
+ *
+ * A running node sends no FRAME_COMPARISON while its term is not on disk, or to a node that its log does not list. It
+ * then sends its report about disk space as a keep-alive. Releases up to 1.1.0 send nothing then, and can appear as
+ * down. */
 static enum node_health judge_silent_node(const struct view *v, const struct view_node *n)
 {
 	if (n->error == -ECONNREFUSED)

@@ -171,8 +171,8 @@ void links_free(struct links *ls)
 
 /* The request that goes with a hello names no state for the node to check, and cannot follow a probe.
  *
- * Without TLS, requests wait for the answer to the hello, because the client has not identified the node before.
- * Mounts send nothing with the hello, because their first status request measures the distance to each node. */
+ * Without TLS, the request still waits for the answer to the hello, because only that answer identifies the node.
+ * Mounts do not set asks_with_hello, because their first status request measures the distance to each node. */
 static bool may_ask_with_hello(const struct link *l)
 {
 	const struct links *ls = l->links;

@@ -18,10 +18,6 @@ bool crowd_is_at(const struct link *l)
 	return l->n_clients >= (least != 0 ? least : WIRE_CROWD_MIN);
 }
 
-/* In a crowd, an idle mount renews its cache lease every 0.75 s instead of every 0.33 s. Keep-alives and the reports
- * for `raftctl status` travel in the packet of a renewal. The report that no removed file is open is sent every 3 s
- * instead of every second. In any cluster, the renewals of 20 ms share one read round. The simulator's setting
- * `crowd` lowers the threshold to a few clients. */
 bool crowd_surrounds(const struct leader *ld)
 {
 	return ld->target != NULL && crowd_is_at(ld->target);

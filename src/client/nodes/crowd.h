@@ -24,7 +24,12 @@ struct crowd {
 };
 
 /* Whether a node has so many clients (client_opts.crowd_min or more) that each client should try to reduce the node's
- * load. crowd_is_at() checks the node `l`, and crowd_surrounds() checks the leader. */
+ * load. crowd_is_at() checks the node `l`, and crowd_surrounds() checks the leader.
+ *
+ * In a crowd, an idle mount renews its cache lease every 0.75 s instead of every 0.33 s. It sends its keep-alives and
+ * its reports for `raftctl status` in the packet of a renewal. It reports every 3 s instead of every second that it
+ * uses no removed file. With or without a crowd, the renewals that arrive within 20 ms share one read round. The
+ * simulator's setting `crowd` lowers crowd_min to a few clients. */
 bool crowd_is_at(const struct link *l);
 bool crowd_surrounds(const struct leader *ld);
 /* If `r` is a background request (no program waits for it), returns the follower to send it to. Returns NULL for other

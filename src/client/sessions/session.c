@@ -12,10 +12,7 @@
 #define CLIENT_READER_RETRY_MS     5000u /* time until a reader asks for a refused session again */
 #define CLIENT_BYE_MS              1000u /* time limit for closing the session in client_close() */
 #define CLIENT_CROWD_ASK_MS 30000u /* time between status requests to a leader with a crowd */
-/* A leader counts as distant if connecting to it took this long.
- *
- * A command that has succeeded, holds no locks and owns no files does not wait for a distant leader to confirm the
- * end of its session. If the request is lost, the empty session expires. */
+/* A leader counts as distant if connecting to it took this long. */
 #define CLIENT_DISTANT_MS 30u
 
 /* An outage can begin just before a keep-alive, so it uses up the session one period earlier. */
@@ -402,7 +399,10 @@ void session_close(struct session *s)
 	req_move(bye, REQ_OUTBOX);
 }
 
-/* With a near leader, the wait costs little, and the next command finds the cluster at rest. */
+/* With a near leader, the wait costs little, and the next command finds the cluster at rest.
+ *
+ * So only with a distant leader does a command exit before the end of its session is confirmed. The command must have
+ * succeeded, hold no locks and own no files. If the request is lost, the empty session expires. */
 void session_leave_early(struct session *s)
 {
 	struct client_req *bye = s->requests->by_id;

@@ -124,7 +124,12 @@ int undo_widen_to_job(struct undo *u);
 
 /* ---- undo_request.c and revert.c: read the two trees ---- */
 
-/* Check that the history has the versions before the changes in u->part, and read the files that they affect. */
+/* Check that the history has the versions before the changes in u->part, and read the files that they affect.
+ *
+ * This reads only the names that the command changed. So a directory that the undo moves back keeps the changes that
+ * others have made in it. A hard link that was made later shows the restored file too. If the directory of a restored
+ * file has been removed since the command, the undo restores that directory too. Unlike a revert, an undo does not
+ * restore the mtime of a directory that still exists. */
 int undo_read_changes(struct undo *u);
 /* Read everything at or below `key`, as it is now and as it was at `point`. Borrows `key`. */
 int undo_read_point(struct undo *u, const char *key, uint64_t point);
@@ -153,7 +158,10 @@ int undo_send(struct undo *u);
 bool undo_find_covered(const struct undo *u, struct history_found *covered);
 
 /* A script can be several jobs: a pause ends a job, and `su -c` begins one of its own. Returns the log index of a change
- * that may belong to the same script as the job u->part, or 0. Sets `key` to the key of that change. */
+ * that may belong to the same script as the job u->part, or 0. Sets `key` to the key of that change.
+ *
+ * The search prefers a job of the same terminal or script within 10 minutes. Otherwise it takes another job of the same
+ * host within 2 s. */
 uint64_t undo_find_adjacent(const struct undo *u, char key[FS_PATH_BYTES_MAX + 1]);
 
 /* A revert that can replace a failed undo, with the result of its dry run. */

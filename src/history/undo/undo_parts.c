@@ -90,8 +90,6 @@ static int search_around(struct part_search *s, uint64_t from, uint64_t to)
 	return MIN(rc, 0);
 }
 
-/* A command becomes several if it waits for more than a minute, or if the leader's clock jumps. The undo covers one
- * of them, so name an index of another. */
 int undo_warn_of_other_parts(struct undo *u)
 {
 	const struct past_stamp *own = &u->part.stamp;
@@ -177,8 +175,6 @@ static uint64_t find_point_at(struct cluster *cluster, int64_t date_ns)
 	return cluster_ask_point(cluster, &w, &p) == 0 ? p.stamp.index : 0;
 }
 
-/* Prefers a job of the same terminal or script within 10 minutes. Otherwise takes another job of that host within 2
- * s. */
 uint64_t undo_find_adjacent(const struct undo *u, char key[FS_PATH_BYTES_MAX + 1])
 {
 	const struct history_span *own = &u->part.span;

@@ -76,7 +76,10 @@ void undo_skip(struct undo *u, const char *key, int why);
 
 /* ---- undo_parts.c ---- */
 
-/* Warn if the command has made changes at or below u->key that u->part lacks. */
+/* Warn if the command has made changes at or below u->key that u->part lacks.
+ *
+ * The history shows a command as several if the command waited for more than a minute, or if the leader's clock jumped.
+ * The undo covers one of these parts, and the warning names a log index of another. */
 int undo_warn_of_other_parts(struct undo *u);
 /* Warn if files that u->part has created now exist under other names. The present tree must be complete. */
 int undo_warn_of_moved_files(struct undo *u);
@@ -103,7 +106,9 @@ bool undo_is_last_changed_by_raftctl(struct undo *u, const struct tree_file *now
 bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,
                             const struct fs_attr *now);
 /* Set the mtime of the restored files to the current time, and raise u->plan.index to the log index of the last of
- * these changes. */
+ * these changes.
+ *
+ * Only regular files get a new mtime. If the undo only moves a directory back, the files in it keep their mtime. */
 int undo_touch_files(struct undo *u);
 
 /* ---- undo_marks.c: an unfinished undo is recorded in the cluster, so that running it again can continue it ---- */

@@ -378,10 +378,6 @@ static void add_partners(struct undo *u)
 	free(is_added);
 }
 
-/* Only the names that the command changed are read. So a directory that is moved back keeps the changes that others
- * have made in it, and a hard link that was made later shows the restored file too. If a restored file's directory
- * was removed since the command, the directory is restored too. Unlike a revert, an undo does not restore the mtime
- * of a directory that still exists. */
 int undo_read_changes(struct undo *u)
 {
 	int rc;

@@ -114,8 +114,6 @@ static int take_index(void *last, struct cluster_call *call)
 	return unless_gone(call->result.err);
 }
 
-/* Only regular files get a new mtime. The files in a directory that is only moved back have no step, so they keep
- * theirs. */
 int undo_touch_files(struct undo *u)
 {
 	uint64_t *inos = mem_calloc(u->trees.n_steps + 1, sizeof(*inos));

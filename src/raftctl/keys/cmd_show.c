@@ -21,10 +21,7 @@
 #define VALUES_WINDOW       256u
 #define VALUES_WINDOW_BYTES (16u << 20)
 /* The window starts at this size, and grows by each printed value. Older nodes answer the reads of a round in reverse
- * order, so the first line waits for the whole first window.
- *
- * Older nodes answer the reads of one round in reverse order, so the window begins small. It grows with each printed
- * value, up to 256 values or 16 MiB. */
+ * order, so the first line waits for the whole first window. */
 #define FIRST_WINDOW_BYTES (128u << 10)
 
 struct listing {

@@ -154,8 +154,6 @@ static bool is_known_voter(const struct rollback *rb, raft_id id, const struct w
 	       m->health.conf_index == core_status(rb->core).conf_index;
 }
 
-/* Without a leader, a rolled-back node also waits for each learner that has reported the rollback, because the node
- * cannot rule out that the learner has become a voter. */
 struct raft_pos rollback_needed_log(const struct rollback *rb, const struct peer_record *peer,
                                     const struct wire_comparison *m)
 {

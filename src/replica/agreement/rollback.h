@@ -42,7 +42,10 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
                            const struct wire_comparison *m);
 /* Returns the position in the log of `peer` that a candidate's log must reach to get this rolled-back node's vote. `m`
  * is the peer's latest message. The caller must also call this for the leader that last contacted this node (the peer
- * with `led_to` set), and require that position too. */
+ * with `led_to` set), and require that position too.
+ *
+ * Without a leader, the rolled-back node also waits for each learner that has reported the rollback, because that
+ * learner may have become a voter. */
 struct raft_pos rollback_needed_log(const struct rollback *rb, const struct peer_record *peer,
                                     const struct wire_comparison *m);
 /* Call this in each turn of the event loop. It updates rollback_is_behind(). */

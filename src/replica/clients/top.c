@@ -197,8 +197,6 @@ static struct activity_file file_of(const struct fs_op *op)
 	return (struct activity_file){.ino = op->ino};
 }
 
-/* The node knows neither the time that such a client waits, nor the bytes that it reads. Only changes name their
- * program. */
 void top_count_request(struct top *t, const struct replica_client *c, const struct wire_request *q)
 {
 	struct activity_program program = {.way = ACTIVITY_BY_CLIENT};

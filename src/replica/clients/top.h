@@ -28,7 +28,10 @@ void top_client_lost(struct top *t, struct replica_client *c);
 
 /* Whether somebody watches. If not, the next two functions do nothing. */
 bool top_is_counting(struct top *t);
-/* Count a request that this node has accepted, unless the client or etcd's API counts it. */
+/* Count a request that this node has accepted, unless the client or etcd's API counts it.
+ *
+ * For these requests, the node knows neither how long the client waits, nor how many bytes it reads. Only a change
+ * names the client's program. */
 void top_count_request(struct top *t, const struct replica_client *c, const struct wire_request *q);
 void top_count(struct top *t, const struct activity_program *program,
                const struct activity_file *file, const struct activity_counts *counts);

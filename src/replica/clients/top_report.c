@@ -99,7 +99,10 @@ static bool takes_lock(const struct top_report *t, uint64_t ino)
 	return t->n_locked < TOP_LOCKS_MAX;
 }
 
-/* `refused` is a program of `session` that has tried in vain to lock the file, or NULL. */
+/* `refused` is a program of `session` that has tried in vain to lock the file, or NULL.
+ *
+ * The report lists the locks for which a request waits in the store, and those that a mount's sample shows as refused.
+ * The latter are needed because programs such as SQLite retry instead of waiting. */
 static void add_lock(struct top_report *t, uint64_t ino, const struct activity_program *refused,
                      uint64_t session)
 {

@@ -51,8 +51,6 @@ void repair_free(struct repair *rp)
 
 /* ---- other nodes ---- */
 
-/* A damaged node that starts without its list of members cannot win an election. If only that node has the newest
- * changes, the cluster waits for another node that has them. */
 bool repair_is_needed_by(struct repair *rp, raft_id id)
 {
 	const struct node_report *last = core_find_report(rp->damaged, id);

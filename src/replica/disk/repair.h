@@ -6,7 +6,9 @@
  * is intact; otherwise the leader finds its own damage while it reads.
  *
  * A damaged node may even win an election, because it may have the longest log. As leader it only sends its entries to
- * a healthy voter, and transfers the leadership to that voter.
+ * a healthy voter, and transfers the leadership to that voter. But a damaged node that starts without its list of
+ * members cannot win an election. If only that node has the newest changes, the cluster waits for another node that has
+ * them.
  *
  * The node stops if it is the only voter, or if no healthy node becomes leader for some time. */
 #ifndef RFS_REPLICA_REPAIR_H

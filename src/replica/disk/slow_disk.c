@@ -97,7 +97,8 @@ static uint64_t median_of(uint64_t *us, size_t n)
 
 /* ---- measuring ---- */
 
-/* The wait that Linux reports does not include all the time that a hypervisor takes away. */
+/* `cpu_wait_us` is the time for which a thread waited for a CPU, as Linux reports it. In a virtual machine, that does
+ * not include all the time that the hypervisor gave to other guests. */
 static bool is_mostly_cpu_wait(uint64_t us, uint64_t cpu_wait_us)
 {
 	return cpu_wait_us > us / 2;
@@ -322,8 +323,8 @@ static void time_acknowledgements(struct slow_disk *s)
 /* Choose the next leader: among the voters with a much faster disk, the one that acknowledges entries soonest. Returns
  * 0 if there is none, or if its acknowledgements take longer than a sync of this node's disk.
  *
- * Releases before 0.3 do not report their speed, so a leader does not choose them. A slow node that wins an
- * election, or is given the leadership, hands it over again. */
+ * Nodes before release 0.3.0 do not report the speed of their disks, so they are never chosen. If a slow node becomes
+ * the leader again, by an election or a transfer, it hands the leadership over again. */
 static raft_id choose_successor(const struct slow_disk *s)
 {
 	const uint64_t now_ns = core_now_ns(s->core);

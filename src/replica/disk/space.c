@@ -504,7 +504,6 @@ static void limit_copies(struct space *s)
 		s->freeing_bytes_max = 0;
 }
 
-/* While there are snapshots and less than half of the reserve is free, the leader frees no removed files. */
 uint64_t space_freeing_bytes_max(const struct space *s)
 {
 	return s->freeing_bytes_max;

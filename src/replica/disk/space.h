@@ -75,7 +75,9 @@ bool space_blocks_the_log(struct space *s);
 /* Whether each quorum needs the full witness, on which deleting data frees nothing. */
 bool space_waits_for_witness(struct space *s);
 
-/* How many bytes of removed files the leader may free with its next entry. */
+/* How many bytes of removed files the leader may free with its next entry.
+ *
+ * The result is 0 while there are snapshots and less than half of the reserve is free. */
 uint64_t space_freeing_bytes_max(const struct space *s);
 
 uint64_t space_reserve_bytes(const struct space *s);

@@ -87,7 +87,7 @@ void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_
 /* A mount's report can prove that the log shows all its locks. Before a mount confirms a revocation or reports a new
  * cache lease, it commits a log entry for each affected lock that one of its processes holds.
  *
- * A keeper that has lost its link to the leader can claim its locks and report through a follower. */
+ * A mount that has lost its link to the leader can claim its locks, and send this report, through a follower. */
 void keepers_take_report(struct keepers *ks, const struct wire_lease *report)
 {
 	struct doubt *d = find_doubt(ks, report->session);
@@ -170,9 +170,9 @@ static bool doubts_older_session(const struct keepers *ks, raft_index index, uin
  * A LOCK_BREAK from another session waits until the log has reserved the lock for that mount. Otherwise there would be
  * no lock to break.
  *
- * Protocol version 1 has no reservations. There, a request for a kept lock waits in the leader until the silent
- * mounts have reported or their sessions have ended, even with LOCK_NB. `raftctl lock break` does not end that wait.
- * Later changes queue behind the request, except for the expiry of a session. A leader of the second release of
+ * Protocol version 1 has no reservations. With that version, a request for a kept lock waits in the leader until the
+ * silent mounts have reported or their sessions have ended, even with LOCK_NB. `raftctl lock break` does not end that
+ * wait. Later changes queue behind the request, except for the expiry of a session. A leader of the second release of
  * 0.1.0 does not wait: it grants the lock when the keeper's cache lease has ended. */
 bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, uint64_t ino)
 {

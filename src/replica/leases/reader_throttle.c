@@ -24,9 +24,8 @@ uint64_t reader_lease_ms(uint64_t lease_ms)
  * are normal for a distant host, and do not lengthen that time. But one long delay suggests a broken mount, so the time
  * doubles whenever a long delay recurs, up to DOUBLINGS_MAX times.
  *
- * A pause lasts at least 10 s. After a single delay of more than 0.25 s, the next such pause is twice as long, up to
- * 640 s. A new leader starts with empty buckets, so a reader that never reports delays each new leader by 1.1 s, as
- * a dead mount does. */
+ * With the default lease, a pause lasts 10 to 640 s, and a delay is long if it exceeds 0.25 s. A new leader starts with
+ * empty buckets. So a reader that never reports delays each new leader by 1.1 s, as a dead mount does. */
 bool reader_throttle_add(struct reader_throttle *d, uint64_t lease_ms, uint64_t delay_ns,
                          uint64_t longest_ms, uint64_t now_ms)
 {

@@ -54,8 +54,8 @@ static const struct tariff of_file = {128, 600 * NS_PER_S, false, FILE_SLOTS},
  * of its own, so its first commands still get points. All guests that run the same program on the same file or
  * directory also share one bucket (of_all_guests).
  *
- * New and large files do not count against the small rewrites of a directory's guest. When the shared bucket is
- * full, a guest of a directory still keeps the versions that it replaces. */
+ * New files and large files do not use up the small rewrites that a directory's guest may make. Even when the shared
+ * bucket is full, the history keeps the versions that a directory's guest replaces. */
 static const struct tariff of_dir_guest = {128, NS_PER_S / 4, true, OTHER_SLOTS},
                            of_file_guest = {32, 60 * NS_PER_S, false, OTHER_SLOTS},
                            of_all_guests = {64, NS_PER_S / 8, false, OTHER_SLOTS};

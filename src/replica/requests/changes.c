@@ -320,8 +320,8 @@ static bool owns_file(struct store *s, const struct wire_request *r)
 /* Returns false if the change must pass the gate. Without a right, a caller may still release its own
  * lock, which no other mount can have, and remove its own file.
  *
- * Refused entries have no limit of their own, because a client can write as many entries with other changes that
- * fail. */
+ * A change that the access rules refuse still gets a log entry. The number of these entries has no limit of its own,
+ * because a client could write as many entries with other changes that fail. */
 static bool add_if_refused(struct changes *ch, struct change *c, const struct wire_request *r)
 {
 	struct store *s = core_store(ch->core);

@@ -74,8 +74,6 @@ static struct long_read *find_answered(const struct long_reads *lr, const struct
 	return r;
 }
 
-/* A result has values only in its first MiB, and values of up to 4 KiB in its first 16 MiB. For each further key, it
- * has the inode number and the size of the value. */
 bool long_reads_get_value(struct long_reads *lr, const struct replica_client *c, uint64_t request,
                           uint64_t ino, uint64_t offset, uint64_t len, struct buf *out)
 {

@@ -24,7 +24,10 @@ bool long_reads_take(struct long_reads *lr, struct replica_client *c, uint64_t r
 void long_reads_work(struct long_reads *lr);               /* call this at the end of each turn */
 void long_reads_fail_all(struct long_reads *lr, int code); /* also closes the readers */
 
-/* See replica_get_value(). */
+/* See replica_get_value().
+ *
+ * The result of a long read contains values only in its first MiB, and values of up to 4 KiB in its first 16 MiB. For
+ * each further key, it has only the inode number and the size. This function fetches such a value. */
 bool long_reads_get_value(struct long_reads *lr, const struct replica_client *c, uint64_t request,
                           uint64_t ino, uint64_t offset, uint64_t len, struct buf *out);
 void long_reads_release_values(struct long_reads *lr, const struct replica_client *c,

@@ -159,7 +159,6 @@ void cloned_sides_note_report(struct cloned_sides *cs, const struct split_report
 	cs->seen_ms = core_raft_ms(cs->core);
 }
 
-/* Both sides warn of a copy until FORGET_MS after their last contact. */
 bool cloned_sides_is_seen(const struct cloned_sides *cs)
 {
 	return cs->seen.original != 0 && core_raft_ms(cs->core) - cs->seen_ms < FORGET_MS;

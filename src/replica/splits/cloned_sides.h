@@ -27,7 +27,9 @@ bool cloned_sides_learn(const struct cloned_sides *cs, struct split_report *own,
 /* Remember if the signed report `r` shows that a copy runs, or that this node belongs to one. */
 void cloned_sides_note_report(struct cloned_sides *cs, const struct split_report *own,
                               const struct split_report *r);
-/* Whether such a report has arrived in the last seconds. */
+/* Whether such a report has arrived in the last seconds.
+ *
+ * While this is true, the node warns of the copy. Both sides do so until 10 s after their last contact. */
 bool cloned_sides_is_seen(const struct cloned_sides *cs);
 void cloned_sides_get_status(const struct cloned_sides *cs, struct wire_copy *st);
 

@@ -103,9 +103,11 @@ static void send_to_winner(const struct envoy *e, struct letter *l, const struct
 		send_letter(e, l, listed);
 }
 
-/* A stopped node also dials the addresses in its cluster file. Its report names the key that signed the winner's
- * report, and each receiver checks that key itself. A standby that was removed while it was silent is in the record
- * as lost, so it is dialled too. */
+/* Send this node's report to the other nodes of the split. These include a standby that was removed while it was
+ * silent, because the split record lists it as lost.
+ *
+ * If the split has stopped this node, its report also names the key that signed the winner's report. Each receiver
+ * checks that key itself. */
 static void send_round(const struct envoy *e, struct letter *l, bool has_news)
 {
 	const struct split_report *own = l->report;

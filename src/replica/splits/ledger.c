@@ -60,9 +60,6 @@ const struct roster *ledger_roster(const struct ledger *l)
 	return l->trust != NULL ? trust_in_use(l->trust) : NULL;
 }
 
-/* A member that the winner has kept takes the winner's roster, because its own may have revoked the winner's nodes.
- * Any other stopped node no longer compares its data with that of other nodes. The roster of a side with fewer
- * recoveries proves no revocation. With equally many, the roster of a node that is still open proves none either. */
 void ledger_take_roster(const struct ledger *l, const struct split_report *r)
 {
 	if (l->trust != NULL)

@@ -23,7 +23,14 @@ const struct split_record *ledger_record(const struct ledger *l);
 /* Returns the roster (the list of hosts that may connect) that this node uses, or NULL if the cluster does not manage
  * its certificates. */
 const struct roster *ledger_roster(const struct ledger *l);
-/* Adopt the roster that came with the split report `r`, if that roster is newer than this node's. */
+/* Adopt the roster that came with the split report `r`, if that roster is newer than this node's.
+ *
+ * A stopped node calls this only if the winning side has kept it as a member. It needs the winner's roster, because its
+ * own may have revoked the winner's nodes. Any other stopped node no longer compares its data with that of other nodes.
+ *
+ * A revocation in the other side's roster proves nothing if that side has made fewer recoveries. With equally many, it
+ * proves nothing if it comes from a node that the
+ * split still waits for. */
 void ledger_take_roster(const struct ledger *l, const struct split_report *r);
 struct split_rank ledger_rank(const struct ledger *l);
 /* Fill in this node's split report `own`. own->sender gets this node's identity. own->side gets the rank, the members

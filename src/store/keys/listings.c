@@ -325,8 +325,8 @@ static int copy_window(struct store *s, const struct store_listing *l, struct st
 	return rc;
 }
 
-/* A read makes a listing if it returns only a part of the keys found, or only their number. A small range in a large
- * directory gets a listing of the whole directory. */
+/* Search the range, and keep the result as a listing if the search was expensive, and the read returns only some of the
+ * keys or only their number. A small range in a large directory gets a listing of the whole directory. */
 static int search_and_keep(struct store *s, struct store_search *q, const struct etcd_range *range,
                            struct fs_caller owner, struct store_window window)
 {

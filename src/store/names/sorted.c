@@ -150,9 +150,6 @@ static uint64_t sort_names(struct store *s, uint64_t dir, uint64_t progress)
 	return rc > 0 ? w.key.second : ALL_SORTED;
 }
 
-/* The first step is in the entry that raises the protocol version to 4, creates the table of keys, or searches the
- * directory. So just after an upgrade from release 0.2.0, deletes and transactions with a range wait once, until the
- * table of keys is sorted. */
 void store_sorted_request(struct store *s, uint64_t dir)
 {
 	const struct record_key k = record_key(RECORD_SORTED, 0, dir);

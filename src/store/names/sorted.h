@@ -11,7 +11,11 @@
 #include "trie.h"
 
 /* Begin or continue to build the sorted index of `dir`, by adding a limited number of its names. Does nothing before
- * FS_VERSION_0_3. */
+ * FS_VERSION_0_3.
+ *
+ * The sorting begins in the log entry that raises the protocol version to 4, creates the table of keys, or searches the
+ * directory. So just after an upgrade from release 0.2.0, deletes and transactions with a range wait once, until the
+ * table of keys is sorted. */
 void store_sorted_request(struct store *s, uint64_t dir);
 /* If the sorted index of some directory is incomplete, add a limited number of names to it. */
 void store_sorted_continue(struct store *s);

@@ -258,8 +258,6 @@ static bool is_in_filter(const struct comparison *c, struct fs_str path)
 	return fs_str_cmp(path, c->filter) == 0 || access_path_is_below(path, c->filter);
 }
 
-/* A comparison also includes the keys of the table of keys that are at or below its path. Each name in that table
- * has its whole key. */
 static bool is_table_path(struct fs_str path)
 {
 	return fs_str_cmp(path, FS_STR(KEY_TABLE_NAME)) == 0;

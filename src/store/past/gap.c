@@ -309,10 +309,11 @@ static bool open_gap(struct gap_search *g)
 	return true;
 }
 
-/* A mount chooses the exact point for each file on its own. It shows no names in a directory whose history was off
- * at the earlier point, because the changes there have left no images. A directory that changed both before and
- * after the time shows placeholders. Its inode records its last change other than of a name, which tells whether its
- * mode has changed between the points. */
+/* A mount chooses the older or the newer point for each file on its own. It shows no names in a directory whose history
+ * was off at the older point, because the changes there have left no images.
+ *
+ * A directory that changed both before and after the requested time shows placeholder attributes. Its inode records its
+ * last change apart from changes of its names. That tells whether its mode has changed between the points. */
 int store_past_gap(struct store *s, const struct fs_op *op, const struct record_point *before)
 {
 	const struct fs_str key = etcd_path_of(op->past.path), name = op->past.name;

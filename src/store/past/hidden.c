@@ -96,8 +96,9 @@ static bool is_long_before(const struct record_stamp *change, const struct recor
 /* Whether the history may be missing a change that the user command or job `a` made between the history point `p` and
  * the next point.
  *
- * The node checks the points within 62 s of the command, and their tags rule out most false positives. A point from
- * before protocol version 8 has no filters, and counts if several changes follow it. */
+ * store_hidden_find() calls this for the points within PAST_COMMAND_GAP_NS of the command, and rules out most false
+ * positives by their tags. A point from before protocol version 8 has no Bloom filters. For such a point, the result is
+ * true if several changes were made before the next point. */
 static bool may_hide(const struct store *s, const struct record_point *p,
                      const struct past_activity *a)
 {

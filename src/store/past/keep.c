@@ -82,8 +82,8 @@ static bool removes_name(const struct store_note *note, const struct engine_reco
  * are two signs of that: the name was removed but left a placeholder entry, or its position (cookie) is not the first
  * one for its hash.
  *
- * Names with the same hash can have a cookie in turn. So a comparison pairs entries by name, and the image of a name
- * records only removals of that name. */
+ * Names with the same hash can use the same cookie, one after the other. So a comparison of two points pairs directory
+ * entries by name, and the image of a name records only removals of that name. */
 static bool is_colliding(const struct store *s, const struct store_note *note)
 {
 	const struct engine_record *now = s->e->batch[note->change].record;

@@ -51,11 +51,6 @@ static struct point_tags *tags_of(const struct store *s, const struct record_poi
 
 /* ---- searching for history points by their tags ---- */
 
-/* Despite the tags, some searches read the changes of others. A point is read as a whole, and thousands of commands
- * can share one. `undo` reads all points from the first to the last change of its command. `undo --job` also reads
- * all later ones, to find earlier undos, and those within 2 s, to find the jobs that `su -c` has started. If any
- * directory has ever had access rules or its own mode, `undo` reads all later changes of its key, to find the
- * directories whose history was off. */
 struct tag_search store_tags_of_source(struct past_source source)
 {
 	return (struct tag_search){{tag_of_command(source.job, source.command),
@@ -63,8 +58,6 @@ struct tag_search store_tags_of_source(struct past_source source)
 	                           source.job != 0 ? 3 : 0};
 }
 
-/* A change of a file with several hard links, or of a key in the table of keys, concerns every directory. `diff
- * --from` skips nothing if a directory has moved into, out of or within its key. */
 struct tag_search store_tags_of_dirs(uint64_t dir, uint64_t table)
 {
 	struct tag_search q = {{tag_of(ANY_DIR)}, 1};

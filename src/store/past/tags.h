@@ -17,9 +17,21 @@ struct tag_search {
 	size_t n;
 };
 
+/* Returns a filter that matches the history points with changes by the job or command `source`.
+ *
+ * A search with this filter still reads changes of others, because it reads a point as a whole, and thousands of
+ * commands can share one. `undo` also reads points that do not match:
+ * - It reads all points from the first to the last change of its command.
+ * - With --job, it reads all later points, to find earlier undos. It also reads those within 2 s, to find the jobs that
+ *   `su -c` has started.
+ * - If any directory has ever had access rules or its own history mode, it reads all later changes of its key, to find
+ *   the directories whose history was off. */
 struct tag_search store_tags_of_source(struct past_source source);
 /* Returns a filter that matches the history points with changes in either of two directories: at or below `dir`, or in
- * `table`, which is the hidden directory .raft/keys. Both are inode numbers; pass 0 to omit that directory. */
+ * `table`, which is the hidden directory .raft/keys. Both are inode numbers; pass 0 to omit that directory.
+ *
+ * A change of a file with several hard links matches every directory, and so does a change in the table of keys. `diff
+ * --from` skips no point if a directory has moved into, out of or within its key. */
 struct tag_search store_tags_of_dirs(uint64_t dir, uint64_t table);
 /* Widen `q`, a filter from store_tags_of_dirs(), so that it can be used to compare a directory at the history points
  * `from` and `to`. A file may have been in that directory for only a part of this period. The filter must then also

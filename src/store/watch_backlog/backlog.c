@@ -403,8 +403,9 @@ void store_backlog_add(struct store *s, const struct history_event *e)
 	evict_over_limits(h);
 }
 
-/* After a rename or a link, a file may be in a zone that is closed to a client. So events from before a later change
- * of the rules can count as compacted for that client. A restart counts as such a rename. */
+/* After a rename or a link, a file may be in a zone that is closed to a client. If the access rules change afterwards,
+ * the events from before the move can therefore count as compacted for that client. A restart of the node counts as
+ * such a move. */
 void store_history_note_move(struct store *s)
 {
 	s->backlog->moved_at = s->pos.index;

@@ -17,8 +17,8 @@
 #include "claim.h"
 #include "volume.h"
 
-/* With TLS, the name is that of the certificate, or CERTIFICATE:NAME with --name. Without TLS, it is --name or the
- * host name. */
+/* Choose the name under which this host reports. With TLS, it is the name of the certificate, or CERTIFICATE:NAME with
+ * --name. Without TLS, it is --name or the host name. */
 static void name_host(const struct machine *m, char name[SYNC_NAME_BYTES])
 {
 	const char *given = m->request.name;

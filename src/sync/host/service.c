@@ -48,7 +48,8 @@ static uint64_t find_number(const char *text, const char *name)
 
 /* ---- one unit ---- */
 
-/* sync does not watch a job, because a job is meant to exit. */
+/* Whether the unit is meant to exit: it is a oneshot service, or a timer or a path unit starts it. sync does not
+ * monitor such a unit. */
 static bool is_job(const char *text)
 {
 	return has_value(text, "RemainAfterExit", "no") &&

@@ -299,7 +299,6 @@ bool quality_is_stuck(const struct quality *q)
 	                  STUCK_MS + slacks * min_u64(quality_slack_ms(q), STUCK_SLACK_MS_MAX));
 }
 
-/* A node gives up a handshake with another node when it would give up a connection, but waits at least 4.5 s. */
 bool quality_is_handshake_stuck(const struct quality *q)
 {
 	return quality_is_stuck(q) &&

@@ -96,7 +96,9 @@ bool quality_was_clogged(const struct quality *q);
 /* Whether the connection has delivered nothing for so long that a new one should be tried. */
 bool quality_is_stuck(const struct quality *q);
 /* The same for a connection that is still in its handshake. The handshake's own timeout grows with the round trip, and
- * one slow first packet can raise it to 17 s. */
+ * one slow first packet can raise it to 17 s.
+ *
+ * A handshake counts as stuck only after at least 4.5 s. */
 bool quality_is_handshake_stuck(const struct quality *q);
 /* Whether the link is too faulty to rely on in a failover: it is an MTU black hole, keeps breaking, or loses many
  * packets. */

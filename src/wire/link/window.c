@@ -133,8 +133,6 @@ uint64_t window_room_bytes(const struct window *w)
 	return bytes - min_u64(bytes, w->sent - w->confirmed);
 }
 
-/* TCP takes the whole write before a receipt can show that the link has turned slow. The sender then resets the
- * connection, and a new one begins with a small window. A proxy keeps such data, so the reset does not help there. */
 bool window_is_clogged(const struct window *w)
 {
 	const uint64_t left = w->burst_end - min_u64(w->burst_end, w->confirmed);

@@ -98,7 +98,11 @@ void window_expect_round_trip(struct window *w, uint64_t round_trip_ms);
 void window_update(struct window *w, bool is_congested, uint64_t now_ms);
 bool window_is_limited(const struct window *w);
 /* Whether data that is already in flight will block the link for seconds. That happens if the link became slow while
- * idle, and a large burst was then sent at the old speed. */
+ * idle, and a large burst was then sent at the old speed.
+ *
+ * TCP accepts the whole burst before a receipt can show that the link has become slow. The sender then resets the
+ * connection, and the next one begins with a small window. Behind a proxy that does not help, because the proxy keeps
+ * the data. */
 bool window_is_clogged(const struct window *w);
 uint64_t window_room_bytes(const struct window *w); /* how many more bytes may be sent now */
 /* How many bytes to send between two requests for an acknowledgement (marks). */

@@ -116,7 +116,8 @@ static int begin_move(struct store *s, const struct store_zone_move *from, struc
 
 /* ---- building the new table of access rules ---- */
 
-/* A former zone that was closed keeps the cluster restricted. Clients do not get the list of former zones. */
+/* Record `dir` as a former zone (model/access_former.h). If the zone was closed, the cluster still counts as
+ * restricted. Clients do not get the list of former zones. */
 static void add_former(const struct store *s, struct plan *p, const struct access_dir *dir,
                        const struct access_dir *above)
 {

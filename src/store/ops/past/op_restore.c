@@ -351,7 +351,8 @@ static int check_growth(const struct store *s, const struct record_quota *after)
 	return rc;
 }
 
-/* An entry saves its images at its end. So a record that the entry's cleanup has already changed is read from the
+/* Load the steps and the old files that they restore. The current log entry may already have changed a record, in its
+ * cleanup. That record has no image yet, because an entry saves its images at its end. Its old value comes from the
  * engine's open batch. */
 static int load_steps(struct store *s, const struct fs_op *op, struct restoring *r)
 {
