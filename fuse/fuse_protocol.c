@@ -51,7 +51,7 @@ void protocol_raise_page_limit(struct fuse_protocol *p)
 	const unsigned limit = has_limit ? (unsigned)strtoul(text, NULL, 10) : PAGES_DEFAULT;
 
 	p->pages = limit < PROTOCOL_PAGES_MAX ? limit : PROTOCOL_PAGES_MAX;
-	if (!has_limit || limit >= PROTOCOL_PAGES_MAX) /* Before Linux 6.12 it is always 256. */
+	if (!has_limit || limit >= PROTOCOL_PAGES_MAX) /* Before Linux 6.13 it is always 256. */
 		return;
 	if (write_page_limit(PROTOCOL_PAGES_MAX)) {
 		p->pages = PROTOCOL_PAGES_MAX;

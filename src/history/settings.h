@@ -52,7 +52,8 @@ void history_warn_if_overruled(struct cluster *cluster, const char *dir,
  * 0 for a directory that does not exist yet.
  *
  * Returns the error with which FS_OP_ACCESS_SET would fail (-EUSERS, -E2BIG or -EXDEV), or an error of
- * own_rights_get(). Even if the result is 0, the cluster may still refuse: see docs/reference/differences.md. */
+ * own_rights_get(). Even if the result is 0, the cluster may still refuse: see docs/reference/guarantees.md,
+ * "Known problems". */
 int history_check_new_zone(struct cluster *cluster, uint64_t ino);
 
 /* ---- usage.c ---- */

@@ -1,5 +1,5 @@
 /* Turns a command-line argument into a key. Every command that takes a key calls this, so all of them also accept the
- * path of a file in a mount (docs/guide/mount.md, "Keys and paths"). */
+ * path of a file in a mount (raftctl(1), KEYS AND PATHS). */
 #ifndef RFS_RAFTCTL_KEYS_TAKE_KEY_H
 #define RFS_RAFTCTL_KEYS_TAKE_KEY_H
 
