@@ -11,7 +11,14 @@
  * part in no election. Unlike a damaged node (repair.h) it keeps its data, because that may be the only copy of
  * acknowledged changes. An operator chooses the side that continues.
  *
- * A difference lasts, also across restarts, until the store of one of the two nodes has been replaced. */
+ * A difference lasts, also across restarts, until the store of one of the two nodes has been replaced.
+ *
+ * A node stays diverged until it has proof that a quorum has the same data. That proof can be missing although nothing
+ * conflicts (docs/reference/guarantees.md, "Known problems"):
+ * - One node is behind, and the other has no record of that state. The state predates protocol version 8, or its digest
+ *   was thinned out.
+ * - One node has applied no entry since a crash, and neither log contains the last entry of the other.
+ * - The nodes remember an earlier conflict, although another rollback has removed the conflicting changes. */
 #ifndef RFS_REPLICA_COMPARISON_H
 #define RFS_REPLICA_COMPARISON_H
 
