@@ -62,7 +62,8 @@ def test_every_command_of_raftctl_and_its_options_are_in_the_manual(env):
 def test_the_manual_of_raftctl_is_up_to_date(env):
     page = env.dir / "raftctl.1"
     present = (MANUALS / page.name).read_text()
-    page.write_text(present.replace("\n.SS ", "\n.SS outdated "))
+    generated = present[present.index('\n.SH "COMMANDS: '):present.index("\n.SH QUESTIONS")]
+    page.write_text(present.replace(generated, generated.replace("\n.SS ", "\n.SS outdated ")))
     done = run([TREE / "scripts" / "raftctl_man.py", program("raftctl"), page], env.dir, 60)
     equal(done.returncode, 0, f"exit code of raftctl_man.py: {text_of(done)}")
     check(page.read_text() == present, "docs/man/raftctl.1 differs from the --help texts. Type: make man")
