@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 
 from commands import in_own_job
-from harness import equal
+from harness import equal, wait_for
 from make_trees import make_tree
 from questions import says
 
@@ -49,6 +49,7 @@ def test_a_reader_gets_a_warning_and_other_files_are_free(env):
         path = make_database(cluster.mount() / "app", "delete")
         with closing(sqlite3.connect(path)) as db:
             db.executescript(f"begin; {READ}")
+            wait_for(lambda: b"app/db" in cluster.ctl("lock", "list").stdout, 10, "the mount to put its lock into the log")
             says(cluster.ctl("undo", "app/db"), "app/db is locked. The program")
             db.rollback()
             db.executescript(WRITE)
