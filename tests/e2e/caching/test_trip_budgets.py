@@ -9,12 +9,12 @@ import os
 import re
 import time
 from collections import namedtuple
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 
 from caches import wait_cached
 from clusters import certified, with_history
 from flights import FlightCounter
-from harness import Mount, Proc, alone, check, equal, limit, wait_for
+from harness import Failure, Mount, Proc, alone, check, equal, limit, wait_for
 
 ATTEMPTS = 8
 Cost = namedtuple("Cost", "trips bytes log_syncs other_syncs", defaults=[0])
@@ -82,12 +82,10 @@ def make_tree(top):
     return top
 
 
-@alone
-@limit(90)
-def test_reads_and_writes_of_a_mount(env):
-    """The relay counts each pause of the sender as a round trip. On a busy machine, every attempt to write 1 MB can pause."""
-    with env.cluster(n=1) as cluster, metered(env, cluster) as meter:
-        mount = Mount(cluster.directory, "far", ["--cluster", meter.toml])
+def check_mount(cluster, meter, name):
+    with ExitStack() as stack:
+        mount = Mount(cluster.directory, name, ["--cluster", meter.toml])
+        stack.callback(mount.stop)
         file = mount / "file"
 
         def cache_file(n):
@@ -102,14 +100,25 @@ def test_reads_and_writes_of_a_mount(env):
             cache_file(n)
             time.sleep(1)  # an idle sender may lose its estimate of the link's capacity
 
-        meter.check("a cold read", Cost(2, 1000, 0), lambda n: equal((mount / f"cold{n}").read_text(), "red", "the file"),
-                    lambda n: cluster.ctl("set", f"cold{n}", "red"))
+        meter.check("a cold read", Cost(2, 1000, 0), lambda n: equal((mount / f"{name}{n}").read_text(), "red", "the file"),
+                    lambda n: cluster.ctl("set", f"{name}{n}", "red"))
         meter.check("a warm read", Cost(0, 0, 0), lambda n: file.read_text(), cache_file)
         meter.check("a write", Cost(1, 600, 1), lambda n: file.write_text("blue"), cache_file)
         meter.check("an append", Cost(1, 600, 1), append, cache_file)
         meter.check("a write of 100 KB", Cost(1, 103_000, 1), lambda n: file.write_bytes(os.urandom(100_000)), pause)
         meter.check("a write of 1 MB", Cost(1, 1_020_000, 1), lambda n: file.write_bytes(os.urandom(1_000_000)), pause)
-        mount.stop()
+
+
+@alone
+@limit(180)
+def test_reads_and_writes_of_a_mount(env):
+    """The relay counts each pause of the sender as a round trip. On a busy machine, every attempt to write 1 MB can pause.
+    After a long pause, a mount takes its link for a slow one in all further attempts. So only a new mount can try again."""
+    with env.cluster(n=1) as cluster, metered(env, cluster) as meter:
+        for name in "first", "second":
+            with suppress(Failure):
+                return check_mount(cluster, meter, name)
+        check_mount(cluster, meter, "third")
 
 
 def check_commands_for_keys(meter):
