@@ -9,7 +9,7 @@ import signal
 from pathlib import Path
 
 from etcd_calls import served
-from harness import BIN, TREE, Skipped, check, equal, limit, need_fuse, run, text_of, wait_for
+from harness import BIN, TREE, Skipped, check, equal, limit, need_fuse, wait_for
 from hosts import Hosts
 from manual_examples import Host, block_of, blocks_of, token_in
 from trees import rights
