@@ -9,7 +9,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No node has a leader, because no majority of the nodes is connected. Writes fail.
+          summary: No node has a leader, because no majority of the nodes is connected. Writes wait, and then fail.
           description: >-
             `raftctl status` shows which nodes are missing. Run `raftctl doctor` on their hosts.
 

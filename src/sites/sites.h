@@ -1,4 +1,4 @@
-/* Disaster recovery with a second site, whose nodes are standbys (docs/internals/splits.md, docs/internals/splits.md):
+/* Disaster recovery with a second site, whose nodes are standbys (docs/internals/splits.md):
  *
  *   switchover.c    swaps the standbys and the voters while both sites work; nothing is lost
  *   takeover.c      makes the standbys the voters after the main site is lost. That opens a split
