@@ -165,9 +165,20 @@ static void check_conflict(struct rangers_model *m, const struct ranger_state *r
 		sim_fail(m->sim, "ranger %d meets a lock that nobody has", number_of(m, r));
 }
 
+/* Whether the call has locked every cell that the process held before. */
+static bool has_locked_all_again(const struct ranger_state *r, const struct syscall *call)
+{
+	for (unsigned i = 0; i < CELLS; i++)
+		if (r->cells[i].held != CELL_FREE && !concerns_cell(call, i))
+			return false;
+	return call->result == 0 && mode_of(call) != CELL_FREE;
+}
+
 static void end_lock(struct rangers_model *m, struct ranger_state *r, const struct syscall *call)
 {
 	const enum cell_mode mode = mode_of(call);
+	const bool is_new_lock = r->is_broken && ranger_holds_any(r) && has_locked_all_again(r, call) &&
+	                         EXCUSED(BROKEN_LOCK_IS_TAKEN_AGAIN);
 
 	if (mode != CELL_FREE && !ranger_holds_any(r))
 		r->session = client_session(r->kernel->host->client);
@@ -176,6 +187,7 @@ static void end_lock(struct rangers_model *m, struct ranger_state *r, const stru
 
 		if (!concerns_cell(call, i))
 			continue;
+		c->has_value &= !is_new_lock;
 		if (call->result == -EAGAIN && c->held != c->before) {
 			c->held = c->before;
 			c->held_since_us = m->sim->now_us;

@@ -312,10 +312,19 @@ static void note_lock(struct sim *s, const struct store_cmd *cmd)
 	                              .size = op->lock.size, .flags = op->flags & LOCK_FORM});
 }
 
+static bool owns_lock_of(const struct past_session *p, uint64_t ino)
+{
+	for (size_t i = 0; i < p->own.n; i++)
+		if (p->own.at[i].ino == ino)
+			return true;
+	return false;
+}
+
+/* A break removes the locks that are in the log. It does not affect a lock that a mount claims later. */
 static void note_break(struct sim *s, uint64_t ino)
 {
 	for (struct past_session *p = s->sessions->by_id; p != NULL; p = p->hh.next)
-		if (awaits_heir(p))
+		if (awaits_heir(p) && owns_lock_of(p, ino))
 			add_inode(&p->spoiled, ino);
 }
 
