@@ -54,6 +54,14 @@ static bool op_has_owner(const struct fs_op *op, uint64_t owner, bool bytes)
 	return op->lock_owner == owner && lock_op_is_of_bytes(op) == bytes;
 }
 
+void held_lock_take_token(struct held_lock *l, const struct fs_op *op, uint64_t token)
+{
+	rfs_check(op->kind == FS_OP_LOCK);
+	lock_ranges_remove(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
+	if (l->ranges.len == 0 || l->token == 0)
+		l->token = token;
+}
+
 void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t index)
 {
 	struct held_lock *l = held_lock_find(i, op->lock_owner, lock_op_is_of_bytes(op));

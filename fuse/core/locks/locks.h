@@ -41,6 +41,11 @@ void held_lock_remove(struct inode *i, struct held_lock *l);
 /* Whether the nodes must have `l` unless it was broken: its session lives, and no request is about to end it. */
 bool held_lock_is_settled(const struct held_lock *l);
 
+/* The nodes have granted the LOCK `op` with `token`. Remove its bytes from l->ranges; the caller adds them once the
+ * program has them. If the owner holds other bytes too, the older token stays. It is invalid if `raftctl lock break` has
+ * removed those bytes, whereas the new token would let the owner read and write them. */
+void held_lock_take_token(struct held_lock *l, const struct fs_op *op, uint64_t token);
+
 /* Record that UNLOCK `op` was applied at log index `index`, and that its owner has no lock left. */
 void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t index);
 

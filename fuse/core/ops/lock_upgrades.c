@@ -92,7 +92,7 @@ static void locked_done(struct request *r, const struct fs_result *res)
 		give_up(r, res->err);
 		return;
 	}
-	held->token = res->value;
+	held_lock_take_token(held, &r->args.op, res->value);
 	lost_locks_note_grant(r, held);
 	a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = r->inode->ino};
 	a.ino = a.op.ino;

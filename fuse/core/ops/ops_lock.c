@@ -104,16 +104,6 @@ static void fall_back_to_optimistic(struct request *r, int code)
 	optimistic_grant(request_take(r), r->args.file, op, start_lock);
 }
 
-/* Returns the token of `l` after the reply `res`. If the owner holds other bytes too, the older token stays: it is invalid
- * if `raftctl lock break` has removed these bytes, whereas the new one would let the owner write them. */
-static uint64_t choose_token(struct held_lock *l, const struct fs_op *op, const struct fs_result *res)
-{
-	if (res->err != 0)
-		return l->bytes ? l->token : 0;
-	lock_ranges_remove(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
-	return l->ranges.len > 0 && l->token != 0 ? l->token : res->value;
-}
-
 static void lock_done(struct request *r, const struct fs_result *res)
 {
 	const struct fs_op *op = &r->args.op;
@@ -143,7 +133,10 @@ static void lock_done(struct request *r, const struct fs_result *res)
 		const bool keeps_exclusive = l != NULL && !l->is_shared && (bytes || res->err != 0);
 
 		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
-		l->token = choose_token(l, op, res);
+		if (res->err == 0)
+			held_lock_take_token(l, op, res->value);
+		else if (!bytes)
+			l->token = 0;
 		/* A lock that has stayed with the mount has an old token. */
 		if (r->is_cached && l->ranges.len == 0)
 			l->confirmed_index = client_seen(r->mount->client).pos.index;

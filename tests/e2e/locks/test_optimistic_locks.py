@@ -171,6 +171,32 @@ def test_in_an_outage_readers_get_locks_but_no_unfinished_work(env):
         wait_for(lambda: b"conf" not in cluster.ctl("lock", "list").stdout, 20, "the cluster to have no lock of the readers")
 
 
+@limit(90)
+def test_broken_bytes_stay_fenced_when_their_owner_locks_some_of_them_in_an_outage(env):
+    with env.cluster(2) as cluster:
+        here, there = cluster.mount("here", IMPATIENT), cluster.mount("there")
+
+        def wait_listed():
+            wait_for(lambda: b"conf" in cluster.ctl("lock", "list").stdout, 20, "the cluster to have the reader's lock")
+
+        (there / "conf").write_text("0123456789")
+        with opened(here / "conf", os.O_RDWR) as reader, opened(there / "conf", os.O_RDWR) as writer:
+            equal(reader("range", "R", 0, 10), None, "a lock of all bytes")
+            wait_listed()
+            cluster.ctl("lock", "break", "conf")
+            cluster.wait_agreed()
+            cluster.kill(2)
+            wait_for(lambda: is_stale(here.path), 15, "stale reads")
+            equal(reader("range", "R", 0, 5), None, "a lock of the first half in the outage")
+            cluster.start(2)
+            cluster.wait_ready()
+            wait_listed()
+            equal(reader("range", "RW", 0, 5), None, "a lock that waits for the end of the upgrade")
+            equal([writer("range", "WW", 5, 5), writer("write", "xxxxx", 5)], [None, 5], "changing the second half")
+            equal(reader("read"), "ESTALE", "a read of the broken bytes")
+            equal([reader("range", "U", 0, 0), reader("read")], [None, "01234xxxxx"], "a read without a lock")
+
+
 def test_the_past_can_be_read_under_a_shared_lock(env):
     with env.cluster(1) as cluster:
         a = cluster.mount("a")
