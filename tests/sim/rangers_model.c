@@ -177,7 +177,8 @@ static bool has_locked_all_again(const struct ranger_state *r, const struct sysc
 static void end_lock(struct rangers_model *m, struct ranger_state *r, const struct syscall *call)
 {
 	const enum cell_mode mode = mode_of(call);
-	const bool is_new_lock = r->is_broken && ranger_holds_any(r) && has_locked_all_again(r, call) &&
+	const bool is_new_lock = r->is_broken && ranger_holds_any(r) &&
+	                         has_locked_all_again(r, call) &&
 	                         EXCUSED(BROKEN_LOCK_IS_TAKEN_AGAIN);
 
 	if (mode != CELL_FREE && !ranger_holds_any(r))

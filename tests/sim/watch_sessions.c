@@ -5,6 +5,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 #include "../../src/model/object.h"
 #include "../../src/store/footprint.h"
 #include "loads.h"
@@ -27,7 +28,8 @@ struct past_session {
 	bool has_ended;         /* without an heir */
 	struct lock_set own;    /* its suspended locks */
 	struct lock_set rivals; /* those that other sessions have held during the suspension */
-	struct buf spoiled;     /* the inodes that were changed or broken during the suspension */
+	struct buf spoiled;     /* the inodes that were changed during the suspension */
+	struct buf broken;      /* the inodes whose locks a break has removed from `own` */
 	UT_hash_handle hh;
 };
 
@@ -70,6 +72,17 @@ static void append_lock(struct lock_set *set, const struct fs_lock *l)
 	set->at[set->n++] = *l;
 }
 
+/* Returns whether the set had a lock of that inode. */
+static bool remove_locks_of(struct lock_set *set, uint64_t ino)
+{
+	const size_t n_before = set->n;
+
+	for (size_t i = set->n; i-- > 0;)
+		if (set->at[i].ino == ino)
+			set->at[i] = set->at[--set->n];
+	return set->n < n_before;
+}
+
 static void read_held_locks(struct lock_set *set, const struct fs_result *list)
 {
 	struct reader r = reader_of(list->data, list->data_len);
@@ -84,6 +97,24 @@ static void read_held_locks(struct lock_set *set, const struct fs_result *list)
 static uint64_t end_of(const struct fs_lock *l)
 {
 	return l->size == 0 ? UINT64_MAX : l->offset + l->size;
+}
+
+/* Like the nodes, merge `l` with the neighbouring locks of its owner. */
+static void merge_lock(struct lock_set *set, struct fs_lock l)
+{
+	for (size_t i = set->n; i-- > 0;) {
+		const struct fs_lock *old = &set->at[i];
+		const uint64_t end = max_u64(end_of(old), end_of(&l));
+
+		if (old->ino != l.ino || old->owner != l.owner ||
+		    ((old->flags ^ l.flags) & LOCK_FORM) != 0 || end_of(old) < l.offset ||
+		    end_of(&l) < old->offset)
+			continue;
+		l.offset = min_u64(l.offset, old->offset);
+		l.size = end == UINT64_MAX ? 0 : end - l.offset;
+		set->at[i] = set->at[--set->n];
+	}
+	append_lock(set, &l);
 }
 
 static bool are_in_conflict(const struct fs_lock *a, const struct fs_lock *b)
@@ -147,7 +178,8 @@ enum lock_fate watch_sessions_fate(struct sim *s, const struct fs_lock *l)
 {
 	for (const struct past_session *p = find_session(s, l->session); p != NULL;
 	     p = find_session(s, p->heir)) {
-		if (p->has_ended || is_contested(s, p, l) || loses_file(s, p, l->ino))
+		if (p->has_ended || has_inode(&p->broken, l->ino) || is_contested(s, p, l) ||
+		    loses_file(s, p, l->ino))
 			return LOCK_IS_LOST;
 		if (p->heir == 0)
 			return LOCK_IS_SUSPENDED;
@@ -307,25 +339,17 @@ static void note_lock(struct sim *s, const struct store_cmd *cmd)
 		return;
 	if (!object_op_is_claim(op))
 		sim_fail(s, "session %llu gets a lock, although it is not open", ull(p->id));
-	append_lock(&p->own,
-	            &(struct fs_lock){op->ino, .owner = op->lock_owner, .offset = op->lock.offset,
-	                              .size = op->lock.size, .flags = op->flags & LOCK_FORM});
-}
-
-static bool owns_lock_of(const struct past_session *p, uint64_t ino)
-{
-	for (size_t i = 0; i < p->own.n; i++)
-		if (p->own.at[i].ino == ino)
-			return true;
-	return false;
+	merge_lock(&p->own,
+	           (struct fs_lock){op->ino, .owner = op->lock_owner, .offset = op->lock.offset,
+	                            .size = op->lock.size, .flags = op->flags & LOCK_FORM});
 }
 
 /* A break removes the locks that are in the log. It does not affect a lock that a mount claims later. */
 static void note_break(struct sim *s, uint64_t ino)
 {
 	for (struct past_session *p = s->sessions->by_id; p != NULL; p = p->hh.next)
-		if (awaits_heir(p) && owns_lock_of(p, ino))
-			add_inode(&p->spoiled, ino);
+		if (awaits_heir(p) && remove_locks_of(&p->own, ino))
+			add_inode(&p->broken, ino);
 }
 
 static void note_rivals(struct sim *s)
@@ -410,6 +434,7 @@ void watch_sessions_free(struct sessions_watch *w)
 		free(p->own.at);
 		free(p->rivals.at);
 		buf_free(&p->spoiled);
+		buf_free(&p->broken);
 		free(p);
 	}
 	free(w->held.at);

@@ -1,7 +1,7 @@
 /* A model of what happens to the locks of a suspended session (docs/internals/mount-design.md). It covers all loads.
  *
- * A suspended lock is *contested* once another session holds a conflicting lock, the file changes, or an administrator
- * breaks the file's locks. The heir of the session must get exactly the locks of the files without a contested lock. */
+ * A suspended lock is *contested* once another session holds a conflicting lock, or the file changes. The heir of the session
+ * must get exactly the locks of the files without a contested lock, except those that an administrator has broken. */
 #ifndef RFS_SIM_WATCH_SESSIONS_H
 #define RFS_SIM_WATCH_SESSIONS_H
 
@@ -10,7 +10,7 @@
 enum lock_fate {
 	LOCK_IS_SAFE,
 	LOCK_IS_SUSPENDED, /* and not contested so far */
-	LOCK_IS_LOST,      /* it was contested, or its session has ended for good */
+	LOCK_IS_LOST,      /* it was contested or broken, or its session has ended for good */
 };
 
 struct sessions_watch *watch_sessions_new(void);
