@@ -512,6 +512,8 @@ static int answer_op(struct copy *c, struct copy_inode *n, const struct fs_op *o
 static int read_inode(struct copy *c, struct copy_inode *n, const struct fs_op *op,
                       struct fs_result *res)
 {
+	if ((op->flags & FS_F_FENCED) != 0) /* the copy cannot tell whether the lock exists */
+		return RFS_EPRECONDITION;
 	if (op->kind == FS_OP_LOOKUP && is_hidden_name(n, op->entry.name))
 		return refuse_read(
 		        c, (struct access_refusal){ACCESS_STAT, n->attr.ino, op->entry.name});

@@ -489,13 +489,12 @@ void held_lock_fence_read(const struct mount *m, const struct held_lock *l, stru
 	op->lock_session = client_session(m->client);
 }
 
-/* A saved copy knows no locks, so a stale answer proves nothing. */
 void locks_note_fenced_read(const struct request *r, uint64_t version)
 {
 	const struct fs_op *op = &r->args.op;
 	struct held_lock *l = held_lock_find(r->inode, op->lock_owner, lock_op_is_of_bytes(op));
 
-	if (l != NULL && l->token == op->lock_token && !r->is_stale)
+	if (l != NULL && l->token == op->lock_token)
 		l->confirmed_index = max_u64(l->confirmed_index, version);
 }
 

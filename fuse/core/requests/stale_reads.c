@@ -77,12 +77,13 @@ static bool answer_contents(const struct request *r, const struct fs_op *op, str
 	const uint64_t inode = object_of_inode(op->ino);
 	const struct seen_file *seen = seen_files_find(&m->seen, inode);
 	const bool is_old = is_too_old(m, inode, res);
+	const bool may_use_cache = seen != NULL && (op->flags & FS_F_FENCED) == 0;
 	struct fs_result cached;
 
 	if (!is_old && !is_missing(res))
 		return true;
 	/* If the source is new enough and lacks the inode, the host may have lost its access. */
-	if (seen != NULL && (is_old || res->has_attr) &&
+	if (may_use_cache && (is_old || res->has_attr) &&
 	    client_answer_lapsed(m->client, op, &cached) && cached.has_attr &&
 	    cached.attr.version >= max_u64(seen->version, res->attr.version)) {
 		*res = cached;
@@ -123,8 +124,7 @@ bool stale_reads_answer(const struct request *r, struct fs_result *res)
 	rfs_check(r->is_stale && op != NULL);
 	if (res->err == -EACCES || r->args.kind == REQUEST_QUIET)
 		return true;
-	if (res->err ==
-	    RFS_EPRECONDITION) /* the local node may not have applied the reader's lock yet */
+	if (res->err == RFS_EPRECONDITION) /* the source does not know the reader's lock */
 		return false;
 	if (is_older_than_lock(r, op, source_index))
 		return false;

@@ -4,7 +4,8 @@
  *   - names and attributes come from the states that the mount has seen (seen_files.h);
  *   - contents come from the cache that the mount had before the outage;
  *   - otherwise the read waits for the quorum, like a change.
- * Under a lock, a state must also be at least as new as the lock. These functions send no requests. */
+ * Under a lock, a state must also be at least as new as the lock. If the lock must be checked (FS_F_FENCED), only the local
+ * node can answer, because neither the saved copy nor the cache knows the locks. These functions send no requests. */
 #ifndef RFS_FUSE_STALE_READS_H
 #define RFS_FUSE_STALE_READS_H
 

@@ -11,7 +11,7 @@ from handovers import hand_over
 from harness import FULL, Proc, check, equal, limit, slow, wait_for
 from limited_rights import check_last_error, mount_as, restricted
 from locker import Locker
-from saved_copies import IMPATIENT, is_stale, status, wait_normal, wait_saved
+from saved_copies import FAILS_SOON, IMPATIENT, is_stale, status, wait_normal, wait_saved
 
 TRANSFERS = """
 import random, sqlite3, sys, time
@@ -195,6 +195,26 @@ def test_broken_bytes_stay_fenced_when_their_owner_locks_some_of_them_in_an_outa
             equal([writer("range", "WW", 5, 5), writer("write", "xxxxx", 5)], [None, 5], "changing the second half")
             equal(reader("read"), "ESTALE", "a read of the broken bytes")
             equal([reader("range", "U", 0, 0), reader("read")], [None, "01234xxxxx"], "a read without a lock")
+
+
+@limit(90)
+def test_the_saved_copy_shows_the_holder_of_a_broken_lock_no_later_change(env):
+    with env.cluster(1) as cluster:
+        here, there = cluster.mount("here", f"{FAILS_SOON},saved={env.dir}/saved"), cluster.mount("there")
+        (there / "conf").write_text("old")
+        with opened(here / "conf", os.O_RDWR) as reader, opened(there / "conf", os.O_RDWR) as writer:
+            equal([reader("range", "R", 0, 3), reader("read")], [None, "old"], "reading under a lock")
+            wait_for(lambda: b"conf" in cluster.ctl("lock", "list").stdout, 20, "the cluster to have the reader's lock")
+            cluster.ctl("lock", "break", "conf")
+            equal([writer("range", "WW", 0, 3), writer("write", "new")], [None, 3], "the next holder's change")
+            wait_saved(cluster, here)
+            cluster.kill(1)
+            wait_for(lambda: is_stale(here.path), 15, "stale reads")
+            equal((here / "conf").read_text(), "new", "a read without the lock")
+            equal(reader("read"), "ETIMEDOUT", "the old holder's read in the outage")
+            cluster.start(1)
+            wait_normal(here)
+            equal(reader("read"), "ESTALE", "the old holder's read after the outage")
 
 
 def test_the_past_can_be_read_under_a_shared_lock(env):
