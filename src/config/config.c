@@ -308,6 +308,11 @@ static uint32_t newest_version(void)
 	return getenv("RAFTFS_TEST_NEXT_VERSION") != NULL ? FS_VERSION_TEST : FS_VERSION_MAX;
 }
 
+bool config_pins_version(const struct config *cfg)
+{
+	return cfg->protocol_version_max != 0 && cfg->protocol_version_max < newest_version();
+}
+
 static int read_with_unit(struct loader *l, const struct key *k, const struct toml_node *n,
                           int64_t *v)
 {

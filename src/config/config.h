@@ -124,6 +124,9 @@ int config_tls_client(const struct config *cfg, struct tls_context **out, struct
 /* Copy the nodes and then the contacts to `out`, but at most `max`. Returns their number. */
 size_t config_get_all_nodes(const struct config *cfg, struct config_node *out, size_t max);
 
+/* Whether the file limits the protocol version to an older one than this program's. False if `cfg` is all zeros. */
+bool config_pins_version(const struct config *cfg);
+
 /* Find the node with this id in the cluster file, or NULL. The result is a part of `cfg`. */
 const struct config_node *config_node_by_id(const struct config *cfg, raft_id id);
 

@@ -868,6 +868,9 @@ START_TEST(test_a_newer_version_comes_from_packages_or_the_archive)
 	set_nodes("cL+");
 	own->lock.failure.code = RFS_EVERSION;
 	expect_one_problem("apt install", "./install.sh");
+	f->cfg.protocol_version_max = FS_VERSION_MAX - 1;
+	expect_one_problem("editor", "Remove protocol_version_max");
+	ASSERT(!says("apt install"));
 }
 END_TEST
 

@@ -159,6 +159,10 @@ static void report_failure(struct diagnosis *d, const struct node_facts *node)
 	report_add(r, FINDING_PROBLEM, "node %llu has failed: %s", ull(node->at.id), failure->msg);
 	if (failure->code == -EIO || failure->code == -EROFS)
 		ADVISE(d, STEP_CHECK_DISK);
+	else if (failure->code == RFS_EVERSION && config_pins_version(&d->facts->cfg))
+		report_explained(
+		        r, STEP_FIX, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
+		        "opens the cluster file. Remove protocol_version_max, or raise it");
 	else if (failure->code == RFS_EVERSION)
 		advise_installing(d);
 	else if (failure->code == RFS_ECONFIG)
