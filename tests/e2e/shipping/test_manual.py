@@ -4,12 +4,13 @@ Each host has its own network, host name, /etc, /mnt, /run, /var/lib and /var/ba
 shell function that adds --foreground to init and join. tests/deb/lifecycle.sh runs the same two commands with systemd.
 """
 
+import os
 import re
 import signal
 from pathlib import Path
 
 from etcd_calls import served
-from harness import BIN, TREE, Skipped, check, equal, limit, need_fuse, wait_for
+from harness import BIN, TREE, Skipped, check, equal, limit, need_fuse, run, text_of, wait_for
 from hosts import Hosts
 from manual_examples import Host, block_of, blocks_of, token_in
 from trees import rights
@@ -268,3 +269,20 @@ def test_the_units_for_an_encrypted_disk_start_in_the_described_order(env):
         equal(block_of(SECURITY, "[Unit]"), ["[Unit]", "RequiresMountsFor=/var/lib/raftfs"], "the lines that wait for the mount")
     finally:
         host.close()
+
+
+@limit(90)
+def test_the_check_for_nagios_begins_with_the_verdict(env):
+    script = "\n".join(block_of("docs/guide/monitoring.md", "#!/bin/sh"))
+    with env.cluster(3) as cluster:
+        def ask():
+            variables = {"PATH": f"{BIN}:{os.environ['PATH']}", "RAFTFS_CLUSTER": str(cluster.toml)}
+            done = run(["sh", "-c", script], env.dir, 30, variables)
+            return done.returncode, text_of(done).splitlines()[0]
+
+        wait_for(lambda: ask()[0] == 0, 30, "status 0 for a healthy cluster")
+        check(ask()[1].startswith("0 problems"), ask())
+        cluster.kill(2)
+        cluster.kill(3)
+        status, first_line = ask()
+        check(status == 2 and re.match(r"[1-9]\d* problems?", first_line), (status, first_line))
