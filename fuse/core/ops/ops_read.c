@@ -51,14 +51,9 @@ static uint64_t bytes_to_fetch(struct mount *m, const struct request_args *a)
 	return read_ahead_choose(ahead, client_room_to_read_ahead(m->client, &op), mount_now_ms(m));
 }
 
-static void take_step(fuse_req_t req, struct request_args a, enum read_step step,
-                      const struct read_reply *reply)
+static void start_step(fuse_req_t req, struct request_args a, enum read_step step)
 {
-	if (step == READ_REPLY) {
-		rfs_check(reply->len <= a.size);
-		(void)fuse_reply_buf(req, reply->data, reply->len);
-		return;
-	}
+	rfs_check(step != READ_REPLY);
 	if (step == READ_CHECK)
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = a.ino};
 	else if (step == READ_WHOLE)
@@ -75,6 +70,17 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 	a.done = step_done;
 	a.handles_errors = a.skips_cache = a.awaits_quorum = false;
 	request_start(mount_of(req), req, &a);
+}
+
+static void take_step(fuse_req_t req, struct request_args a, enum read_step step,
+                      const struct read_reply *reply)
+{
+	if (step == READ_REPLY) {
+		rfs_check(reply->len <= a.size);
+		(void)fuse_reply_buf(req, reply->data, reply->len);
+		return;
+	}
+	start_step(req, a, step);
 }
 
 static void use_result(struct request *r, const struct fs_result *res)
@@ -122,7 +128,7 @@ static void judge_refused_read(struct request *r, const struct held_lock *l)
 
 	if (l == NULL || l->owner != op->lock_owner || l->token != op->lock_token ||
 	    op->lock_session != client_session(c)) {
-		take_step(request_take(r), r->args, (enum read_step)r->args.read_step, NULL);
+		start_step(request_take(r), r->args, (enum read_step)r->args.read_step);
 	} else if (client_is_resuming(c)) {
 		r->args.awaits_quorum = true;
 		read_under_lock(r, l);
@@ -165,7 +171,7 @@ void read_confirm_lock(fuse_req_t req, struct file *f, uint64_t size, request_do
 	const struct request_args a = {
 	        .file = f, .ino = f->inode->ino, .size = size, .on_confirmed = on_confirmed};
 
-	take_step(req, a, READ_VERSION, NULL);
+	start_step(req, a, READ_VERSION);
 }
 
 static void reply_with_data(struct request *r, const struct fs_result *res)

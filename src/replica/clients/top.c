@@ -263,6 +263,7 @@ static void put_report(struct top *t, const struct replica_client *asker, struct
 	if (t->own != NULL)
 		s->sample = tally_sample(t->own);
 	s->sample.id = core_id(t->core);
+	/* cppcheck-suppress nullPointer ; the macro checks for an empty list */
 	DL_SORT(t->mounts, compare_authors);
 	for (const struct top_mount *m = t->mounts; m != NULL; m = m->next) {
 		if (m == t->mounts || compare_authors(m, m->prev) != 0)
