@@ -106,7 +106,8 @@ static const struct counter {
         COUNTER(sync_clones, "clones of syncing hosts", 3),
         COUNTER(sync_deletions, "deletions of reports", 5),
         COUNTER(sync_repairs, "local edits that sync reverts", 3),
-        COUNTER(sync_lags, "syncing hosts that lack a module", 1),
+        /* Too rare for a minimum; a kept plan checks them instead. */
+        COUNTER(sync_lags, "syncing hosts that lack a module", 0),
         COUNTER(sync_from_history, "versions synced from the history", 19),
         COUNTER(undone, "undos done", 300),
         COUNTER(undos_refused, "undos refused", 600),
