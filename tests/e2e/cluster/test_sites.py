@@ -14,8 +14,8 @@ from harness import Proc, check, equal, is_mounted, limit, program, run, slow, t
 from load import Load
 from managed import ManagedCluster
 from metrics import get, samples
-from sites import (block_reports, join_standbys, merge_as_advised, raftctl_argv, reads, standbys_of, status_of, voters_of,
-                   wait_applied, writes)
+from sites import (advice_of, block_reports, join_standbys, merge_as_advised, raftctl_argv, reads, standbys_of, status_of,
+                   voters_of, wait_applied, writes)
 from terminals import on_terminal
 
 CONFIRM = "--yes-i-may-lose-data"
@@ -251,8 +251,10 @@ def test_of_two_takeovers_the_side_with_more_standbys_wins(env):
         d.ctl("rebuild")
         wait_for(lambda: voters_of(f) == [d.id, e.id, f.id] and status_of(f)["survives_failures"] == 1, 60, "three voters", every=0.5)
         check(list((d.data / "nodes").glob(f"{d.id}.*")), "d has not kept its data")
+        says(d.ctl("split", code=1), r"^node 1 \(a\) has not been heard from\n")
+        d.ctl(*advice_of(d, "split close"), "--yes")
         says(merge_as_advised(d, code=1), r"conflict +side")
-        says(d.ctl("split", code=1), r"^node 1 \(a\) has not been heard from\na split")
+        says(d.ctl("split"), "no split is open")
         (d / "side").write_text("both")
 
 
