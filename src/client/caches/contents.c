@@ -68,6 +68,7 @@ static void fill_gap(struct contents *c, size_t i, uint64_t offset, struct fs_st
 			c->pieces = mem_realloc(c->pieces, c->cap * sizeof(*c->pieces));
 		}
 		p = &c->pieces[i];
+		/* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): c->n < c->cap here */
 		memmove(p + 1, p, (c->n++ - i) * sizeof(*p));
 		*p = (struct piece){.offset = offset};
 		c->bytes += OVERHEAD_BYTES;

@@ -32,7 +32,7 @@ static bool stop_mount_early(const struct host *h, const struct host_view *view)
 /* Error: RFS_EIDENTITY if the cluster has removed this host earlier, or refuses it. */
 static int remove_node(const struct host *h, bool *is_unmounted, struct rfs_err *err)
 {
-	struct host_view view, after;
+	struct host_view view = {0}, after;
 	struct rfs_err ignored = {0};
 
 	if (check_removal(h, &view, err) != 0)
