@@ -295,26 +295,28 @@ static int check_quorum(const struct host *h, struct rfs_err *err)
 	                   rc == RFS_ENOQUORUM ? ". Run 'raftctl doctor', or add --force" : "");
 }
 
-/* raftd accepts any protocol_version_max in its cluster file, but then fails on data of a newer version. */
+/* raftd accepts any protocol_version_max in its cluster file, but then fails on data of a newer version. If the file or
+ * the cluster's version is unknown, the check passes. */
 static int check_pinned_version(const struct host *h, struct rfs_err *err)
 {
 	struct config *cfg = mem_alloc(sizeof(*cfg));
-	struct host_view view = {0};
+	struct rfs_err ignored = {0};
+	struct host_view view;
 	char path[PATH_MAX];
-	int rc = config_load(cfg, host_config_path(h, HOST_CLUSTER_FILE, path), err);
+	const bool is_pinned =
+	        config_load(cfg, host_config_path(h, HOST_CLUSTER_FILE, path), &ignored) == 0 &&
+	        config_pins_version(cfg);
+	const uint32_t pin = is_pinned ? cfg->protocol_version_max : 0;
 
-	if (rc == 0 && config_pins_version(cfg))
-		(void)host_view_node(h, h->id, &view, &(struct rfs_err){0});
-	if (rc == 0 && view.cluster_version > cfg->protocol_version_max)
-		rc = rfs_err_set(
-		        err, -EIO,
-		        "nothing was changed, because the node could not start: the cluster "
-		        "uses protocol version %u, but %s has protocol_version_max = %u. "
-		        "Remove that setting, or raise it to %u",
-		        view.cluster_version, path, cfg->protocol_version_max,
-		        view.cluster_version);
 	free(cfg);
-	return rc;
+	if (!is_pinned || host_view_node(h, h->id, &view, &ignored) != 0 ||
+	    view.cluster_version <= pin)
+		return 0;
+	return rfs_err_set(err, -EIO,
+	                   "nothing was changed, because the node could not start: the cluster "
+	                   "uses protocol version %u, but %s has protocol_version_max = %u. "
+	                   "Remove that setting, or raise it to %u",
+	                   view.cluster_version, path, pin, view.cluster_version);
 }
 
 /* Repeats the check, because the command may have waited for locks since the first one. */
@@ -330,11 +332,11 @@ static int restart_node(const struct host *h, bool force, struct rfs_err *err)
  * its failure does no harm. A new mount comes after it, because it may need the node. */
 static int replace_programs(struct host *h, bool force, struct rfs_err *err)
 {
-	const bool checks_node = host_has_node(h) && !force;
 	enum mount_plan plan = PLAN_START;
 
 	if (host_try_programs(h, !force, err) != 0 ||
-	    (checks_node && (check_pinned_version(h, err) != 0 || check_quorum(h, err) != 0)) ||
+	    (host_has_node(h) && check_pinned_version(h, err) != 0) ||
+	    (host_has_node(h) && !force && check_quorum(h, err) != 0) ||
 	    (!h->is_witness && plan_mount(h, force, &plan, err) != 0))
 		return err->code;
 	if (host_create_mount_point(h, err) != 0 ||

@@ -63,6 +63,7 @@ def test_upgrade_stops_nothing_for_a_program_that_cannot_start(env):
         check_refused(a.toml, a.toml.read_bytes() + b"[broken", "cluster.toml")
         pinned = a.toml.read_bytes().replace(b"[cluster]\n", b"[cluster]\nprotocol_version_max = 8\n")
         check_refused(a.toml, pinned, "has protocol_version_max = 8")
+        check_refused(a.toml, pinned, "has protocol_version_max = 8", "--force")
 
 
 @limit(120)

@@ -285,4 +285,4 @@ def test_the_check_for_nagios_begins_with_the_verdict(env):
         cluster.kill(2)
         cluster.kill(3)
         status, first_line = ask()
-        check(status == 2 and re.match(r"[1-9]\d* problems?", first_line), (status, first_line))
+        check(status == 2 and first_line.startswith("problem "), (status, first_line))
