@@ -96,7 +96,7 @@ static int limit_to_acl(const struct fs_result *res, uint32_t *mode)
 static int read_acls(const struct fetch *f, const struct sync_tree *t)
 {
 	struct cluster_batch batch = {0};
-	struct entry *entries[BATCH_CALLS_MAX];
+	struct entry *entries[BATCH_CALLS_MAX] = {0};
 	int rc = 0;
 
 	for (const struct sync_file *file = t->files; rc == 0 && file < t->files + t->n;) {
