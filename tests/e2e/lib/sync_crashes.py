@@ -8,8 +8,9 @@ import signal
 import subprocess
 from pathlib import Path
 
-from harness import check, program, wait_for
+from harness import LIBC, check, program, wait_for
 
+PR_SET_CHILD_SUBREAPER = 36
 CALLS = "pwrite64,fallocate,fchmod,fsync,fdatasync,?rename,renameat2,?renameat,linkat,symlinkat,mkdirat,unlinkat"
 
 
@@ -40,6 +41,23 @@ def family_of(pid):
     return []
 
 
+def send_signal(pids, number):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
+def kill_and_reap(process):
+    """Kill the descendants of `process`, and leave no zombie. Hundreds of them would slow down sync's search of /proc."""
+    LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    family = family_of(process.pid)
+    send_signal(family, signal.SIGKILL)
+    process.wait(30)
+    for pid in reversed(family):
+        with contextlib.suppress(ChildProcessError):
+            os.waitpid(pid, 0)
+
+
 def image_after_power_cut(disk, has_journal):
     """Returns the disk image as it is now. With `has_journal`, the directory entries in it are newer than the file contents."""
     if has_journal:
@@ -53,13 +71,13 @@ def run_with_fault(cluster, args, step, disk, fault):
     wait_for(lambda: "stopped by SIGSTOP" in trace.read_text() or process.poll() is not None, 30, f"the step {step}", 0.005)
     if fault == "full":
         disk.fill()
-    elif fault != "kill":
+        send_signal(family_of(process.pid), signal.SIGCONT)
+        process.wait(30)
+    elif fault == "kill":
+        kill_and_reap(process)
+    else:
         image = image_after_power_cut(disk, fault != "power")
-    for pid in family_of(process.pid):
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGCONT if fault == "full" else signal.SIGKILL)
-    process.wait(30)
-    if fault.startswith("power"):
+        kill_and_reap(process)
         wait_for(lambda: subprocess.run(["umount", disk.path], capture_output=True).returncode == 0, 20, "the unmount")
         disk.image.unlink()
         disk.image.write_bytes(image)
