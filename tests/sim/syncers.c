@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
 #include "../../src/model/txn.h"
@@ -255,6 +256,7 @@ static void change_something(struct sim_syncers *all)
 	const struct synced_value value = draw_value(all);
 	const unsigned edit_permille = (unsigned)all->model.sim->plan.sync_edits;
 
+	rfs_check(all->n > 0);
 	repair_service(&all->hosts[rng_below(r, all->n)]);
 	for (struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
 		let_host_lag(all, m);
