@@ -288,6 +288,17 @@ static const struct held_lock *find_lock_of_truncation(const struct file *f,
 	return l != NULL ? l : closed;
 }
 
+/* The file of the truncation `r` was released after an attempt with a token. Returns the lock of that attempt. If the
+ * mount no longer has it, the result is `closed`, which counts as lost. */
+static const struct held_lock *find_lock_of_last_attempt(const struct request *r, struct held_lock *closed)
+{
+	const struct held_lock *l = held_lock_find(r->inode, r->token_owner, r->token_of_bytes);
+
+	rfs_check(r->had_token && closed != NULL);
+	*closed = (struct held_lock){.lost = true};
+	return l != NULL ? l : closed;
+}
+
 /* Returns the lock on which the change `r` depends, or NULL. */
 static const struct held_lock *find_lock_of_request(const struct request *r,
                                                     struct held_lock *closed)
@@ -296,6 +307,8 @@ static const struct held_lock *find_lock_of_request(const struct request *r,
 	const struct file *f = r->args.file;
 	const struct held_lock *l = f != NULL ? find_lock_of_change(f, r->args.lock_owner) : NULL;
 
+	if (is_truncation && f == NULL && r->had_token)
+		return find_lock_of_last_attempt(r, closed);
 	if (l != NULL || (r->own && (f == NULL || !is_truncation)))
 		return l;
 	if (is_truncation && f->truncation.lock.exists)
