@@ -541,7 +541,8 @@ static void set_compression(rocksdb_options_t *o, int kind, size_t write_buffer)
  * following features, none of which raftfs uses:
  * - writes through the memtable mixed with ingestion (fixed in 7.10), and allow_ingest_behind
  * - CompactRange with change_level, CompactFiles and AbortAllCompactions
- * - universal, FIFO, tiered, round-robin, remote and resumed compactions (old values or wrong files, until 11.4)
+ * - universal, FIFO, tiered and round-robin compactions (old values or wrong files: 9.0, 10.7, 11.1 and 11.4)
+ * - remote and resumed compactions
  * - range deletions, and min_tombstones_for_range_conversion
  * - the import and export of column families, and ClipColumnFamily
  * - Iterator::Refresh, NewIterators, MultiScan, async_io and prefix extractors
