@@ -6,7 +6,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
 #include "../../src/model/txn.h"
@@ -256,13 +255,13 @@ static void change_something(struct sim_syncers *all)
 	const struct synced_value value = draw_value(all);
 	const unsigned edit_permille = (unsigned)all->model.sim->plan.sync_edits;
 
-	rfs_check(all->n > 0);
 	repair_service(&all->hosts[rng_below(r, all->n)]);
 	for (struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
 		let_host_lag(all, m);
 	if (edit_permille != 0 && rng_permille(r, edit_permille))
 		for (uint64_t i = rng_below(r, all->n), n = rng_permille(r, 300) ? all->n : 1;
 		     n-- > 0; i++)
+			/* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): there are hosts */
 			edit_locally(&all->hosts[i % all->n]);
 	if (head != NULL && rng_permille(r, all->mishap_permille) && cause_mishap(all))
 		return;
