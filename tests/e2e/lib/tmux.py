@@ -14,6 +14,7 @@ class Tmux:
     def __init__(self, directory, columns, lines, argv, locale="C.UTF-8", term=""):
         self.place = tempfile.mkdtemp(prefix="tmux-")  # the path of a socket must be short
         self.socket = self.place + "/s"
+        self.lines = lines
         self.env = sanitizer_env(directory, {"LC_ALL": locale, "TERM": "screen-256color"})
         self.env.pop("TMUX", None)
         # When the program has ended, the shell prints its exit code and stays.
@@ -29,15 +30,23 @@ class Tmux:
     def screen(self):
         return self.run("capture-pane", "-p").rstrip("\n").split("\n")
 
-    def expect(self, pattern, seconds=10):
-        """Wait until a line of the screen matches; return all lines."""
+    def resize(self, columns, lines):
+        self.run("resize-window", "-x", str(columns), "-y", str(lines))
+        self.lines = lines
+
+    def expect(self, pattern, seconds=10, foot=None):
+        """Wait until a line of the screen matches; return all lines.
+
+        Programs draw from the top. To get a whole screen, give the text that the terminal's last line must have as `foot`.
+        """
         last = []
 
         def seen():
             last[:] = self.screen()
-            return any(re.search(pattern, line) for line in last) and list(last)
+            is_whole = foot is None or (len(last) == self.lines and foot in last[-1])
+            return is_whole and any(re.search(pattern, line) for line in last) and list(last)
         try:
-            return wait_for(seen, seconds, f"a line with {pattern!r}", every=0.05)
+            return wait_for(seen, seconds, f"a line with {pattern!r}" + (f" above {foot!r}" if foot else ""), every=0.05)
         except Failure as e:
             raise Failure("\n".join([str(e), *last]))
 

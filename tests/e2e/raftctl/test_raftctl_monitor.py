@@ -40,13 +40,8 @@ def monitor(cluster, columns, lines, **more):
     return Tmux(cluster.directory, columns, lines, [program("raftctl"), "--cluster", cluster.toml, "monitor"], **more)
 
 
-def whole_picture(t):
-    """The screen with all nodes. The monitor draws from the top, so the title can be there before the line of the last node."""
-    t.expect("3 of 3 nodes up")
-    return t.expect(r"^ +3 +\S+ +(leader|follower) .*\d[BKM] +\d+")
-
-
-def check_picture(cluster, screen, columns, lines):
+def check_picture(cluster, t, pattern, columns, lines):
+    screen = t.expect(pattern, foot="q quit")
     leader = cluster.wait_leader()
     text, host = "\n".join(screen), re.escape(socket.gethostname()[:4])
     check(all(len(line) <= columns for line in screen) and len(screen) <= lines, f"larger than {columns}x{lines}: {text}")
@@ -60,7 +55,7 @@ def check_picture(cluster, screen, columns, lines):
               f"line of node {id}: {screen[1 + id]}")
     for name in ("writes/s", "reads/s", "p50/p99"):
         check(any(line.startswith(f" {name}") for line in screen), f"no {name}: {text}")
-    check("q quit" in screen[-1] and "t make it the leader" in screen[-1], f"keys: {screen[-1]}")
+    check("t make it the leader" in screen[-1], f"keys: {screen[-1]}")
 
 
 @limit(120)
@@ -78,16 +73,16 @@ def test_the_monitor_at_80x24_and_200x50_and_in_between(env):
         try:
             leader = c.wait_leader()
             t.expect(r"writes/s +[1-9]\d* .*[▁▂▃▄▅▆▇█]")
-            check_picture(c, t.expect(r"p50/p99 +[\d.]+.?s/[\d.]+.?s .*[▁▂▃▄▅▆▇█]"), 80, 24)
-            t.run("resize-window", "-x", "200", "-y", "50")
-            check_picture(c, t.expect("sessions +inodes +uptime +version"), 200, 50)
-            t.run("resize-window", "-x", "80", "-y", "24")
+            check_picture(c, t, r"p50/p99 +[\d.]+.?s/[\d.]+.?s .*[▁▂▃▄▅▆▇█]", 80, 24)
+            t.resize(200, 50)
+            check_picture(c, t, "sessions +inodes +uptime +version", 200, 50)
+            t.resize(80, 24)
             wait_for(lambda: "sessions" not in t.screen()[1], 10, "the narrow screen")
             for columns, lines in ((40, 10), (10, 3), (20, 5), (80, 24)): # it must work in each size
-                t.run("resize-window", "-x", str(columns), "-y", str(lines))
+                t.resize(columns, lines)
                 wait_for(lambda: len(t.screen()) <= lines, 10, "the new size")
                 t.expect("cluster", 10)
-            check_picture(c, t.expect("p50/p99"), 80, 24)
+            check_picture(c, t, "p50/p99", 80, 24)
 
             c.kill(leader) # an election as it happens
             t.expect(rf"node {leader} at .* does not answer")
@@ -130,7 +125,8 @@ def test_the_monitor_shows_membership_changes_and_works_on_ascii_terminals(env):
     with env.cluster() as c:
         t = monitor(c, 80, 24, locale="C")
         try:
-            check_picture(c, whole_picture(t), 80, 24)
+            t.expect("3 of 3 nodes up")
+            check_picture(c, t, r"^ +3 +\S+ +(leader|follower) .*\d[BKM] +\d+", 80, 24)
             follower = next(id for id in c.ids if id != c.wait_leader())
             c.ctl("member", "remove", follower, "--timeout", "30")
             t.expect(rf"node {follower} was removed")
