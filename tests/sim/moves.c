@@ -374,6 +374,16 @@ static bool has_left(const struct cert_host *h)
 	       !roster_lists(&h->sim->certs->roster, &h->cert.name, h->cert.key);
 }
 
+/* A witness has no key of the authority and gets no introduction, so a node that has missed its join refuses it. */
+static bool is_unknown_witness(const struct sim_node *v, const struct sim_node *contact)
+{
+	if (v->sim->certs == NULL || !v->sim->calm || !node_is_witness(contact) ||
+	    !watch_is_member(cert_host_of(v)) || links_trusts(cert_host_of(v), cert_host_of(contact)))
+		return false;
+	sim_trace(v->sim, "node %u: does not know its contact, a witness", v->at + 1);
+	return true;
+}
+
 static bool has_useless_contact(const struct sim_node *v)
 {
 	struct sim *s = v->sim;
@@ -383,7 +393,7 @@ static bool has_useless_contact(const struct sim_node *v)
 		return false;
 	if (contact->port != s->moves->files[v->at].contact && v->conf_now.n_voters == 0)
 		return EXCUSED(HOST_KNOWS_NO_ADDRESS);
-	if (contact->lost || contact->absent ||
+	if (contact->lost || contact->absent || is_unknown_witness(v, contact) ||
 	    (s->certs != NULL && has_left(cert_host_of(contact))) ||
 	    (contact->up && members_is_removed(contact->replica->members)))
 		return EXCUSED(HOST_KNOWS_NO_ADDRESS);
