@@ -165,7 +165,8 @@ class Guest:
         output_of("strip", *(stage / "usr/bin").iterdir())
         libraries = " ".join(set(re.findall(r"=> (/\S+)", output_of("ldd", *programs))))
         for library in self.must(f"for file in {libraries}; do [ -e $file ] || echo $file; done").split():
-            output_of("install", "-D", library, f"{stage}/usr{library.removeprefix('/usr')}")
+            # A compiler from outside of Debian has its own libstdc++, which must replace the guest's.
+            output_of("install", "-D", library, stage / "usr/lib/x86_64-linux-gnu" / Path(library).name)
         self.copy_in(stage / "usr", "/")
         paths = " ".join(f"/{path.relative_to(stage)}" for path in stage.rglob("*"))
         self.must(f"! selinuxenabled || restorecon -F {paths}; systemd-sysusers raftfs.conf; systemd-tmpfiles --create raftfs.conf; sync")
