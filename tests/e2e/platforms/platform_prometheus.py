@@ -59,10 +59,12 @@ def scraped_cluster(env, has_default_interval):
             server.kill()
 
 
-def work_until_scraped_twice(mount):
+def work_until_scraped_twice(cluster):
+    mount = cluster.mount()
+
     def is_scraped():
         (mount / "color").write_text("blue")
-        equal((mount / "color").read_text(), "blue", "the file")
+        equal(cluster.ctl("get", "color").stdout.strip(), b"blue", "the value")  # the mount would read from its cache
         return len(values_of("count_over_time(raftfs_build_info[10m]) >= 2")) == 3
     wait_for(is_scraped, 150, "two samples of each node", every=0.5)
 
@@ -95,7 +97,7 @@ def check_rules():
 @limit(400)
 def test_the_settings_of_the_manual_fill_the_dashboard_and_report_a_dead_node(env):
     with scraped_cluster(env, has_default_interval=False) as cluster:
-        work_until_scraped_twice(cluster.mount())
+        work_until_scraped_twice(cluster)
         check_dashboard()
         check_rules()
         cluster.kill(3)
@@ -105,6 +107,6 @@ def test_the_settings_of_the_manual_fill_the_dashboard_and_report_a_dead_node(en
 @limit(300)
 def test_the_default_interval_fills_the_dashboard(env):
     with scraped_cluster(env, has_default_interval=True) as cluster:
-        work_until_scraped_twice(cluster.mount())
+        work_until_scraped_twice(cluster)
         check_dashboard()
         check_rules()
