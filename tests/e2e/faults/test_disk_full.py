@@ -188,9 +188,7 @@ def test_a_full_node_resumes_with_little_more_than_its_reserve(env):
     with cluster_on_small_disks(env, n=1) as (cluster, disks):
         keep_full(cluster, disks.values())
         reserve = disks[1].size // 8
-        with open(disks[1].filler, "r+b") as filler:  # leave_free() would free the whole disk for a moment
-            filler.truncate(disks[1].filler.stat().st_size + disks[1].free() - reserve - reserve // 12)
-        disks[1].sync()
+        disks[1].give_back(reserve + reserve // 12)
         wait_for(lambda: cluster.ctl("set", "key", "value", code=None).returncode == 0, 20, "writes to work again", every=0.5)
 
 
@@ -210,6 +208,7 @@ def test_a_node_that_has_used_up_its_reserve_gets_a_copy_in_place_of_its_store(e
         cluster.ctl("destroy", keys[1], "--wait", "1", code=None)  # frees the deleted files at once
         cluster.stop(full)
         shutil.rmtree(cluster.data(full) / "store")
+        disks[full].sync()  # ZFS frees the space some seconds later
         cluster.start(full)
         cluster.wait_agreed(seconds=40)
         wait_for(lambda: not cluster.status()[full]["disk_full"], 20, f"node {full} to have space again")

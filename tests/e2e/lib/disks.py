@@ -78,6 +78,11 @@ class SmallDisk:
                 os.posix_fallocate(f.fileno(), at, min(MIB, size - at))
         self.sync()
 
+    def give_back(self, free_bytes):
+        """Shrink the filler of a full disk until `free_bytes` are free. Unlike leave_free(), this never frees more."""
+        os.truncate(self.filler, self.filler.stat().st_size + self.free() - free_bytes)
+        self.sync()
+
     def wait_settled(self):
         """Wait until the nodes on this disk have flushed, and have deleted their old logs."""
         seen = []
@@ -181,6 +186,11 @@ class ZfsDisk(SmallDisk):
             self.sync()  # until then, freed blocks count as free, but cannot be used
         self.filler.touch()
         wait_for(lambda: self.reserve(max(0, self.free() - free_bytes)), 10, "the reservation")
+
+    def give_back(self, free_bytes):
+        reserved = int(subprocess.check_output(["zfs", "get", "-Hpo", "value", "reservation", f"{self.pool}/idle"]))
+        check(self.reserve(reserved + self.free() - free_bytes), "the reservation does not shrink")
+        self.sync()
 
     def fill(self):
         self.leave_free(RECORD_BYTES)
