@@ -1,5 +1,6 @@
 /* Reads the report of `raftctl doctor` as an administrator would, and follows its advice from host to host until the
  * cluster is healthy. */
+#include <errno.h>
 #include "../../src/client/health/tolerance.h"
 #include "../../src/raft/conf.h"
 #include "admin_visit.h"
@@ -62,7 +63,8 @@ bool visit_excuses_failure(const struct visit *w, const struct step *step)
 	const struct admin_failure *f = &w->on->sim->admin->failure;
 
 	if (step->kind == STEP_MERGE)
-		return f->code == RFS_EPRECONDITION && EXCUSED(ADVICE_CANNOT_FORESEE);
+		return (f->code == RFS_EPRECONDITION && EXCUSED(ADVICE_CANNOT_FORESEE)) ||
+		       (f->code == -EDQUOT && EXCUSED(ADMIN_REMOVES_QUOTAS));
 	if (f->code != RFS_ENOQUORUM || f->emptied == NULL)
 		return false;
 	if (runs_rebuild(step) && was_rebuilt_before_kill(f->emptied))

@@ -193,14 +193,13 @@ static void weaken_lines(struct transfers *t)
 	}
 }
 
-static struct sim_node *choose_spare_node(struct sim *s, bool may_lead)
+static struct sim_node *choose_spare_node(struct sim *s)
 {
 	for (;;) {
 		struct sim_node *v = &s->nodes[rng_below(&s->lines->rng, s->plan.nodes)];
 
-		if (node_leads(v)
-		            ? may_lead && !(s->plan.witness != 0 && EXCUSED(WITNESS_HAS_NO_COPY))
-		            : rng_permille(&s->lines->rng, 400))
+		if (node_leads(v) ? !(s->plan.witness != 0 && EXCUSED(WITNESS_HAS_NO_COPY))
+		                  : rng_permille(&s->lines->rng, 400))
 			return v;
 	}
 }
@@ -218,7 +217,7 @@ static void cause_trouble(void *transfers)
 		line_drop_connections(s, at < s->plan.nodes ? at : t->mover->line);
 	} else {
 		const uint64_t fault = rng_between(r, 1, WIRE_LINK_FAULTS - 1);
-		const struct sim_node *v = choose_spare_node(s, true);
+		const struct sim_node *v = choose_spare_node(s);
 
 		if (!node_leads(v))
 			t->failover_ends_us = 0;
@@ -316,8 +315,7 @@ void transfers_run(struct sim *s)
 		t.trouble = TROUBLE_NONE;
 	take_lock(&t);
 	if (t.trouble == TROUBLE_LATE_NODE)
-		node_crash(late = choose_spare_node(s, !EXCUSED(LATE_NODE_IS_A_FOLLOWER)),
-		           END_KILL);
+		node_crash(late = choose_spare_node(s), END_KILL);
 	else if (t.trouble != TROUBLE_NONE)
 		sim_after(s, rng_below(r, rng_permille(r, 500) ? 1000 : 5000000), cause_trouble,
 		          &t);
