@@ -140,6 +140,16 @@ static bool says(const char *words)
 	return strstr((const char *)text.data, words) != NULL;
 }
 
+/* Whether a finding with these words is a problem, and not only a warning. */
+static bool is_problem(const char *words)
+{
+	for (size_t i = 0; i < report.n_findings; i++)
+		if (report.findings[i].result == FINDING_PROBLEM &&
+		    strstr(report.findings[i].text, words) != NULL)
+			return true;
+	return false;
+}
+
 /* Whether the report advises a command with these words, without any condition. */
 static bool insists_on(const char *words)
 {
@@ -838,6 +848,48 @@ START_TEST(test_only_a_leader_before_version_0_3_sends_no_copy)
 }
 END_TEST
 
+START_TEST(test_a_damaged_store_that_can_get_no_copy_is_not_the_first_problem)
+{
+	set_nodes("+L-");
+	survey.nodes[0].status.is_damaged = true;
+	run();
+	ASSERT(says("First solve the other problems") && !is_problem("is damaged"));
+	set_nodes("+L+");
+	for (size_t i = 0; i < NODES; i++)
+		survey.nodes[i].status.members[0].learner = true;
+	survey.nodes[0].status.is_damaged = true;
+	survey.nodes[0].status.members[1].up = survey.nodes[1].status.members[0].up = false;
+	run();
+	ASSERT(says("First solve the other problems") && !is_problem("is damaged"));
+}
+END_TEST
+
+START_TEST(test_a_rebuild_that_full_disks_prevent_begins_on_their_hosts)
+{
+	own->fence = (struct fence_facts){
+	        .has_stopped = true, .is_member = true, .founder = 2, .is_filed = true};
+	set_nodes("cL+");
+	run();
+	ASSERT(says("raftctl rebuild") && !says("on host3"));
+	survey.nodes[2].status.room = WIRE_ROOM_ENOUGH - 1;
+	run();
+	ASSERT(says("it is not possible now") && explains("raftctl doctor", "on host3"));
+}
+END_TEST
+
+START_TEST(test_a_stopped_side_may_continue_on_a_node_that_rejects_this_host)
+{
+	own->fence = (struct fence_facts){
+	        .has_stopped = true, .founder = 2, .companions = {3}, .n_companions = 1};
+	set_nodes("c-r");
+	run();
+	ASSERT(says("continue there if 'raftctl recover' refuses"));
+	set_nodes("c-+");
+	run();
+	ASSERT(says("raftctl recover") && !says("continue there"));
+}
+END_TEST
+
 START_TEST(test_the_saved_sides_are_deleted_last_and_only_on_a_condition)
 {
 	survey.nodes[0].status.is_diverged = true;
@@ -1098,6 +1150,9 @@ int main(void)
 	tcase_add_test(tc, test_hosts_whose_mounts_need_the_upgrade_are_named);
 	tcase_add_test(tc, test_upgrade_names_older_and_silent_hosts_once);
 	tcase_add_test(tc, test_only_a_leader_before_version_0_3_sends_no_copy);
+	tcase_add_test(tc, test_a_damaged_store_that_can_get_no_copy_is_not_the_first_problem);
+	tcase_add_test(tc, test_a_rebuild_that_full_disks_prevent_begins_on_their_hosts);
+	tcase_add_test(tc, test_a_stopped_side_may_continue_on_a_node_that_rejects_this_host);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
 	tcase_add_test(tc, test_the_advice_to_leave_says_what_happens_to_the_data);
 	tcase_add_test(tc, test_a_step_on_this_host_changes_the_examined_cluster);

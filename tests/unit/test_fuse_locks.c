@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "fuse_client.h"
 #include "fuse_shell.h"
@@ -167,6 +168,12 @@ int fuse_reply_write(fuse_req_t req, size_t count)
 {
 	(void)count;
 	return fuse_reply_err(req, 0);
+}
+
+int fuse_reply_buf(fuse_req_t req, const char *buf, size_t size)
+{
+	(void)buf;
+	return fuse_reply_write(req, size);
 }
 
 int fuse_reply_lock(fuse_req_t req, const struct flock *lock)
@@ -394,6 +401,20 @@ START_TEST(test_a_truncation_before_the_write_of_another_holder_has_the_older_to
 	ck_assert_uint_eq(expect_sent(2, FS_OP_SETATTR)->lock_token, _i == 0 ? 40 : 50);
 	answer(2, _i == 0 ? -ESTALE : 0, 0);
 	ck_assert_uint_eq(expect_sent(3, FS_OP_WRITE)->lock_token, 50);
+}
+END_TEST
+
+START_TEST(test_the_end_of_a_lost_lock_spares_a_truncation_under_the_next_lock)
+{
+	struct file *lost = locked_file(), *f = file_new(&m, INO, O_WRONLY | O_TRUNC, PID);
+
+	locks_lose_all(&m);
+	(void)start_flock(open_file(), BOB, LOCK_EX);
+	answer(n_sent - 1, 0, 60);
+	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
+	file_release(&m, lost);
+	file_release(&m, f);
+	ck_assert_uint_eq(expect_sent(n_sent - 1, FS_OP_SETATTR)->lock_token, 60);
 }
 END_TEST
 
@@ -754,6 +775,30 @@ START_TEST(test_the_cluster_grants_a_shared_lock_if_the_outage_ends_during_the_r
 }
 END_TEST
 
+/* Rule K7 of docs/internals/leases.md. */
+START_TEST(test_a_shared_lock_whose_claim_was_refused_reads_no_newer_version)
+{
+	struct file *f = open_file();
+	struct fuse_file_info fi = info_of(f, ALICE);
+	const bool is_newer = _i == 1;
+	const struct fs_result res = {
+	        .has_attr = true,
+	        .attr = {.ino = INO, .mode = S_IFREG, .nlink = 1, .version = is_newer ? 51 : 50}};
+	struct call *reading = new_call();
+
+	(void)start_range(f, ALICE, F_RDLCK, false);
+	answer(0, 0, 50);
+	lock_on_unclaimed(&m, INO, ALICE);
+	answer(1, 0, 0);
+	op_read(req_of(reading), INO, 1, 0, &fi);
+	(void)expect_sent(2, FS_OP_READ);
+	sent[2].used = false;
+	sent[2].cb(sent[2].ctx, &res);
+	ck_assert_int_eq(reading->err, is_newer ? ESTALE : 0);
+	ck_assert_int_eq(start_range(f, ALICE, F_WRLCK, false)->err, EAGAIN);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("fuse locks");
@@ -772,6 +817,7 @@ int main(void)
 	        0, 4);
 	tcase_add_loop_test(
 	        tc, test_a_truncation_before_the_write_of_another_holder_has_the_older_token, 0, 2);
+	tcase_add_test(tc, test_the_end_of_a_lost_lock_spares_a_truncation_under_the_next_lock);
 	tcase_add_test(tc, test_a_flock_that_is_being_converted_cannot_be_lost);
 	tcase_add_test(tc, test_a_failed_conversion_drops_the_lock);
 	tcase_add_test(tc, test_a_handle_that_lost_its_lock_changes_nothing_until_it_unlocks);
@@ -790,6 +836,8 @@ int main(void)
 	tcase_add_test(tc, test_any_signal_ends_the_wait_for_a_lock);
 	tcase_add_test(tc, test_getlk_reports_the_conflicting_lock);
 	tcase_add_test(tc, test_the_cluster_grants_a_shared_lock_if_the_outage_ends_during_the_request);
+	tcase_add_loop_test(tc, test_a_shared_lock_whose_claim_was_refused_reads_no_newer_version,
+	                    0, 2);
 	suite_add_tcase(s, tc);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

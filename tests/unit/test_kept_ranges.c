@@ -183,6 +183,25 @@ START_TEST(test_the_shared_right_allows_only_a_limited_number_of_shared_locks)
 }
 END_TEST
 
+/* Rule K7 of docs/internals/leases.md. */
+START_TEST(test_after_the_cache_lease_a_read_waits_for_the_claim_of_its_lock)
+{
+	const struct fs_op read = {FS_OP_READ, .ino = INO}, other = {FS_OP_READ, .ino = INO + 1};
+	struct client_lease lease = client->lease;
+
+	begin_with_right(SHARED);
+	ck_assert_int_eq(ask(range_op(FS_OP_LOCK, SHARED, 1, 0, 10)), 0);
+	lease.ranges = kept;
+	lease.cache = terms.cache;
+	lease.until_ms = UINT64_MAX;
+	ck_assert(lease_may_send(&lease, &read));
+	lease.until_ms = 0;
+	ck_assert(!lease_may_send(&lease, &read));
+	ck_assert(lease_may_send(&lease, &other));
+	end_test();
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("kept ranges");
@@ -196,5 +215,6 @@ int main(void)
 	tcase_add_test(t, test_after_a_refused_cover_the_request_goes_to_the_leader);
 	tcase_add_test(t, test_a_write_without_an_answer_ends_the_cover_whose_token_it_has);
 	tcase_add_test(t, test_the_shared_right_allows_only_a_limited_number_of_shared_locks);
+	tcase_add_test(t, test_after_the_cache_lease_a_read_waits_for_the_claim_of_its_lock);
 	return run_suite(s);
 }

@@ -176,6 +176,18 @@ START_TEST(test_the_window_grows_after_the_route_has_become_longer)
 }
 END_TEST
 
+START_TEST(test_data_that_saturates_the_link_counts_as_load_at_the_receiver_too)
+{
+	static struct uplink of_receiver;
+
+	of_receiver = (struct uplink){0};
+	receiver.window.uplink = &of_receiver;
+	put_reply('a', LARGE);
+	(void)carry_all(_i == 0 ? 32 : 100000);
+	ck_assert_int_eq(of_receiver.loaded_ms != 0, _i == 0);
+}
+END_TEST
+
 static const struct frame bad_frames[] = {
         {FRAME_RECEIPT, (const uint8_t *)"", 0},
         {FRAME_PIECE, (const uint8_t *)"\1", 1},
@@ -206,6 +218,8 @@ int main(void)
 	tcase_add_test(t, test_a_frame_can_be_dropped_after_its_first_pieces);
 	tcase_add_test(t, test_a_small_reply_does_not_wait_for_the_receipts_of_bulk_data);
 	tcase_add_test(t, test_the_window_grows_after_the_route_has_become_longer);
+	tcase_add_loop_test(t, test_data_that_saturates_the_link_counts_as_load_at_the_receiver_too,
+	                    0, 2);
 	tcase_add_loop_test(t, test_a_bad_frame_is_refused, 0,
 	                    sizeof(bad_frames) / sizeof(bad_frames[0]));
 	suite_add_tcase(s, t);

@@ -11,7 +11,8 @@
  * Kinds: v voter, l learner, o only an old voter, n only a new voter.
  * States: + works, - is down, c answers only the client, l answers only the other nodes, f has a full disk,
  * F also answers only the other nodes, h has a disk that hangs, s receives a snapshot, b lacks old entries, r lacks
- * only recent ones, d has diverged, D also answers only the other nodes, t has gone back in time. */
+ * only recent ones, m answers only the other nodes and has acknowledged nothing, d has diverged,
+ * D also answers only the other nodes, t has gone back in time. */
 static const struct example {
 	const char *kinds, *states, *sentence;
 } examples[] = {
@@ -49,6 +50,7 @@ static const struct example {
         {"vvv", "++t", "survives no more failures: 2 of 3"},
         {"vvv", "++s", "survives no more failures: 2 of 3"},
         {"vvv", "++b", "survives no more failures: 2 of 3"},
+        {"vvv", "++m", "survives no more failures: 2 of 3"},
         {"vvv", "l+b", "survives no more failures: 2 of 3"},
         {"vvv", "+rr", "survives 1 more failure: 3 of 3"},
         {"vvv", "+hb", "writes must wait: 1 of 3 voters works, but a write needs 2"},
@@ -76,6 +78,7 @@ static void fill_survey(struct survey *s, const struct example *e)
 		                                     .snapshot = state == 's',
 		                                     .match = state == 'b'   ? 49
 		                                              : state == 'r' ? 50
+		                                              : state == 'm' ? 0
 		                                                             : 100};
 	}
 	for (size_t i = 0; i < s->n; i++) {
@@ -86,7 +89,7 @@ static void fill_survey(struct survey *s, const struct example *e)
 		st.disk_hangs = e->states[i] == 'h';
 		st.is_diverged = e->states[i] == 'd';
 		st.is_rolled_back = e->states[i] == 't';
-		s->nodes[i].reachable = strchr("-lFD", e->states[i]) == NULL;
+		s->nodes[i].reachable = strchr("-lmFD", e->states[i]) == NULL;
 		s->nodes[i].err.code = e->states[i] == '-' ? -ECONNREFUSED : 0;
 		s->nodes[i].status = s->nodes[i].reachable ? st : (struct wire_status){0};
 	}
