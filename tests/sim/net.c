@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/replica/replica_priv.h"
 #include "connections.h"
 #include "lines.h"
 #include "majority.h"
@@ -114,6 +115,9 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		sim_fail(s,
 		         "node %u sends a message to node %llu, which is itself or does not exist",
 		         from->at + 1, ull(to));
+	/* The receiver would wait for this snapshot, and refuse that of the winning side. */
+	if (m->type == FRAME_SNAPSHOT && fencing_is_fenced(from->replica->fencing))
+		sim_fail(s, "node %u sends a snapshot, although a split has stopped it", from->at + 1);
 	witness_check_message(from, &s->nodes[to - 1], m);
 	watch_rollbacks_sent(from, to, m);
 	if (rollbacks_cuts_off(s, from->at, (unsigned)to - 1) || (from->is_clone && from->up && replica_is_clone(from->replica)))
