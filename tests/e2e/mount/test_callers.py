@@ -142,7 +142,8 @@ cat "$1/inner/file"
 def test_no_reader_sees_an_empty_file_in_containers(env):
     if run(["unshare", "-mpf", "--mount-proc", "true"], env.dir).returncode != 0:
         raise Skipped("namespaces are not permitted")
-    kinds = {"lxcfs": (["--mount-proc"], ""), "no-sysctl": (["--mount-proc"], "mount -t tmpfs none /proc/sys"), "foreign-proc": ([], "")}
+    kinds = {"lxcfs": (["--mount-proc"], ""), "no-sysctl": (["--mount-proc"], "mount -t tmpfs none /proc/sys"),
+             "foreign-proc": ([], "export LSAN_OPTIONS=detect_leaks=0")}  # LeakSanitizer looks for its threads in /proc
     with env.cluster(1) as cluster:
         for name, (options, line) in kinds.items():
             (env.dir / name / "inner").mkdir(parents=True)
