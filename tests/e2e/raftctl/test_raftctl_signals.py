@@ -124,7 +124,8 @@ def test_a_daemon_outlives_a_command_that_has_ended(env, shared):
 
 @limit(120)
 def test_the_command_inherits_signals_and_limits(env, shared):
-    caller = ["prlimit", "--nofile=100:", "env", "--ignore-signal=HUP,INT,PIPE,CHLD", "--block-signal=USR1,ALRM"]
+    # AddressSanitizer would set the limit for core files to 1, unless the hard limit is 0.
+    caller = ["prlimit", "--nofile=100:", "--core=0", "env", "--ignore-signal=HUP,INT,PIPE,CHLD", "--block-signal=USR1,ALRM"]
     command = ["grep", "-hE", "^(SigIgn|SigBlk|Max)", "/proc/self/status", "/proc/self/limits"]
     for kind in FOREGROUND:
         equal(text_of(run(caller + wrap(shared, kind, command), env.dir)), text_of(run(caller + command, env.dir)), kind)
