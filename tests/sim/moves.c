@@ -378,7 +378,8 @@ static bool has_left(const struct cert_host *h)
 static bool is_unknown_witness(const struct sim_node *v, const struct sim_node *contact)
 {
 	if (v->sim->certs == NULL || !v->sim->calm || !node_is_witness(contact) ||
-	    !watch_is_member(cert_host_of(v)) || links_trusts(cert_host_of(v), cert_host_of(contact)))
+	    !watch_is_member(cert_host_of(v)) ||
+	    links_trusts(cert_host_of(v), cert_host_of(contact)))
 		return false;
 	sim_trace(v->sim, "node %u: does not know its contact, a witness", v->at + 1);
 	return true;
