@@ -187,7 +187,7 @@ const struct kept_plan kept_plans[] = {
          "line $a: drops its open connections {$a leads, $a has a full line};"
          "connection to node $a:"},
         /* Jitter must not open the window of a slow link. */
-        {"quick_receipt_on_slow_line", 26, "plain,transfers=1,founders=3",
+        {"quick_receipt_on_slow_line", 34, "plain,transfers=1,founders=3",
          "{$a leads, $a has a slow line, $a has jitter, $a sends a large entry to $_};"
          "the write has taken"},
         /* The first bursts to four followers fill the line of the leader. */
