@@ -164,6 +164,13 @@ static void take_session_refusal(struct route *rt, struct client_req *r, const s
 		session_refused(rt->session, r, res->value == FS_CHANGE_NOT_MADE);
 }
 
+/* Whether the node has not executed a read, so that another node may have an answer. Any other error is the result. */
+static bool is_read_refused(int err)
+{
+	return err == RFS_ENOTLEADER || err == RFS_ENOQUORUM || err == RFS_EUNKNOWN ||
+	       err == RFS_EBUSYLIMIT || err == RFS_ESHUTDOWN;
+}
+
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply)
 {
 	struct client_req *r;
@@ -189,13 +196,13 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	nearest_note_index(rt->nearest, l, r, reply->result.index);
 	if (rt->stalled)
 		client_schedule(rt->core);
-	if (nearest_answers(rt->nearest, r) && err <= RFS_ENOTLEADER) {
+	if (nearest_answers(rt->nearest, r) && is_read_refused(err)) {
 		if (l == rt->nearest->link && err != RFS_EBUSYLIMIT)
 			nearest_leave(rt->nearest);
 		else if (l == rt->nearest->link)
 			nearest_note_lag(rt->nearest);
 		retry_busy_later(rt, r);
-	} else if (l == crowd_follower_for(rt->crowd, r) && l != rt->leader->target && err <= RFS_ENOTLEADER) {
+	} else if (l == crowd_follower_for(rt->crowd, r) && l != rt->leader->target && is_read_refused(err)) {
 		crowd_leave(rt->crowd, l);
 		retry_busy_later(rt, r);
 	} else if (err == RFS_ENOTLEADER || err == RFS_ESHUTDOWN || err == RFS_EUNKNOWN) {

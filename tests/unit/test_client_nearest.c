@@ -41,6 +41,23 @@ START_TEST(test_local_reads_leave_a_node_that_never_catches_up)
 }
 END_TEST
 
+static const int results[] = {-ENOENT, RFS_EPRECONDITION, RFS_ENOTKEPT, RFS_EDESTROYED};
+
+START_TEST(test_a_local_read_that_the_node_has_executed_is_not_repeated)
+{
+	struct got got;
+
+	(void)find_nearest();
+	for (uint64_t id = 1; id <= 3; id++) {
+		fake_node(f, id)->refuse_with = results[_i];
+		fake_node(f, id)->refusals = 1;
+	}
+	(void)get(&got, LONG_MS);
+	RUN_UNTIL(got.calls == 1);
+	ck_assert_int_eq(got.err, results[_i]);
+}
+END_TEST
+
 /* Starts the next read when the last one has ended. */
 static bool has_read_elsewhere(uint64_t node, struct got *got)
 {
@@ -72,5 +89,7 @@ int main(void)
 	tcase_add_test(t, test_local_reads_leave_a_node_that_lags_because_its_disk_is_slow);
 	tcase_add_test(t, test_local_reads_leave_a_node_that_never_catches_up);
 	tcase_add_test(t, test_local_reads_leave_a_node_that_has_lost_the_leader);
+	tcase_add_loop_test(t, test_a_local_read_that_the_node_has_executed_is_not_repeated, 0,
+	                    sizeof(results) / sizeof(results[0]));
 	return run_suite(s);
 }

@@ -371,3 +371,26 @@ def test_a_mount_that_only_reads_leaves_a_node_that_was_removed_in_its_absence(e
         cluster.ctl("--endpoint", cluster.address(2), "set", "file", "new", alone=True)
         cluster.resume(1)
         wait_for(lambda: (mount / "file").read_text() == "new", 10, "a current read", every=0.1)
+
+
+def test_a_reader_under_a_broken_lock_gets_an_error_for_a_changed_file(env):
+    with env.cluster(1) as cluster:
+        site = Site(cluster, "local", "")
+        for lock in fcntl.flock, fcntl.lockf:
+            here, there = site.fresh()
+            with open(there / "other", "r+") as f:
+                lock(f, fcntl.LOCK_EX)
+                cluster.ctl("lock", "break", f"{here.name}/other")
+                (here / "other").write_text("new")
+                ask_node(site.local.path)
+                equal(errno_of(os.pread, f.fileno(), 9, 0), "ESTALE", "reading the changed file")
+
+
+def test_contents_that_the_history_lacks_give_an_error(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "secret", "old")
+        cluster.ctl("snapshot", "create", "s")
+        cluster.ctl("destroy", "--yes", "secret")
+        history = cluster.mount("local", "read=local") / ".raft/history"
+        equal([opens(history / "s/secret", os.O_RDONLY), errno_of(os.listdir, history / "yesterday")], ["ENODATA"] * 2,
+              "destroyed contents, and a time before the history")
