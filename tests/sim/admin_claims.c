@@ -44,17 +44,6 @@ static bool can_tell_that_runs(const struct sim_node *v, const struct sim_node *
 	                            gets_packets(v, sender) && links_may_connect(sender, v));
 }
 
-static bool lacks_health_reports(const struct sim_node *v)
-{
-	return node_version(v) < FEATURE_COMPARISON;
-}
-
-static bool are_old_followers(const struct sim_node *a, const struct sim_node *b)
-{
-	return (lacks_health_reports(a) || lacks_health_reports(b)) && !node_leads(a) &&
-	       !node_leads(b);
-}
-
 bool admin_may_overlook_fault(const struct sim_node *v)
 {
 	if (v->spoiled)
@@ -83,9 +72,7 @@ static void check_node_health(const struct sim_node *on, const struct survey *an
 		is_true = EXCUSED(HEALTH_IS_NOT_PREDICTED);
 	FOR_EACH_NODE (s, other)
 		if (health == NODE_DOWN && survey_answer_of(answers, other->id) != NULL)
-			is_true &=
-			        !can_tell_that_runs(other, v) ||
-			        (are_old_followers(other, v) && EXCUSED(OLD_RELEASE_LACKS_FEATURE));
+			is_true &= !can_tell_that_runs(other, v);
 	if (!is_true)
 		sim_fail(s, "host %u wrongly calls node %u \"%s\"", on->at + 1, v->at + 1,
 		         node_health_name(health));
@@ -141,23 +128,6 @@ static bool misses_membership_change(struct sim *s, const struct survey *answers
 	return false;
 }
 
-/* Whether a node with a hanging disk appears healthy, because raftctl did not ask it directly and an old release does
- * not forward health reports. */
-static bool misses_old_hang(struct sim *s, const struct survey *answers)
-{
-	struct view view;
-	bool has_old_node = false;
-
-	view_init(&view, answers);
-	FOR_EACH_NODE (s, v)
-		has_old_node |= lacks_health_reports(v);
-	for (const struct view_node *n = view.nodes; n < view.nodes + view.n; n++)
-		if (has_old_node && n->health == NODE_WORKS && n->report.id == 0 &&
-		    s->nodes[n->id - 1].hung_until > s->now_us)
-			return EXCUSED(OLD_RELEASE_LACKS_FEATURE);
-	return false;
-}
-
 /* Whether a node counts as working only because it does not probe its hanging disk. */
 static bool misses_idle_hang(struct sim *s, const struct survey *answers)
 {
@@ -181,8 +151,7 @@ static void take_verdict(struct sim_node *on, const struct survey *answers, stru
 	        2 * t.connected <= t.voters && !t.is_partial &&
 	        !(is_on_other_side(on) && EXCUSED(SIDES_ANSWER_APART)) &&
 	        !(t.basis.may_be_outdated && misses_membership_change(on->sim, answers));
-	if (t.takes_writes && !misses_old_hang(on->sim, answers) &&
-	    !misses_idle_hang(on->sim, answers)) {
+	if (t.takes_writes && !misses_idle_hang(on->sim, answers)) {
 		c->takes_writes = true;
 		c->failures = (unsigned)max_u64(c->failures, t.failures);
 	}

@@ -217,8 +217,6 @@ static bool is_refusal_justified(const struct rpc *c)
 		return has_lacked_key(c);
 	if (says(c, "has been compacted"))
 		return c->kind == RPC_RANGE && c->revision != 0 && EXCUSED(BACKLOG_IS_NOT_MODELLED);
-	if (says(c, "newer protocol version"))
-		return c->is_too_new && EXCUSED(OLD_RELEASE_LACKS_FEATURE);
 	if (says(c, "space exceeded"))
 		return client_errors_allow_no_space(c->sim);
 	return says(c, "no leader") && rpc_has_met_outage(c);
@@ -230,7 +228,7 @@ static bool may_be_scrubbed(const struct rpc *c)
 	const struct sim_api *all = c->sim->api;
 	const bool returns_value = c->kind == RPC_PUT || c->kind == RPC_DELETE;
 
-	return (returns_value ? all->scrubbed : all->scrubbed_all) > c->floor;
+	return returns_value && all->scrubbed > c->floor;
 }
 
 static bool may_lack_result(const struct rpc *c)

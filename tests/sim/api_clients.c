@@ -168,8 +168,6 @@ static void begin_call(void *caller)
 	c->needs_leader = rng_permille(&s->rng, 500);
 	c->sent_us = sim_true_us(s);
 	c->floor = all->seen;
-	c->is_too_new =
-	        store_version(s->newest) < FS_VERSION_0_2 || node_version(c->node) < FS_VERSION_0_2;
 	sim_trace(s, "%s: sends call %llu (%s, key %llu, revision %llu) to node %u", c->host->name,
 	          ull(c->number), rpc_path(c), ull(c->key), ull(c->revision), c->node->at + 1);
 	rpc_send(c);

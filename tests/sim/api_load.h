@@ -69,8 +69,6 @@ struct rpc {
 	/* Only for a watch: the client has received all events before this revision. 0 if that is not known yet. */
 	raft_index next;
 	bool is_settled; /* The call has a definite result, so it must not take effect later. */
-	/* When the call was sent, the protocol version of the cluster or the node may have been too old for it. */
-	bool is_too_new;
 };
 
 /* One message of an answer. */
@@ -115,8 +113,7 @@ struct sim_api {
 	/* For each node, the revision of the last put that its current process has acknowledged. */
 	raft_index acknowledged[SIM_NODES_MAX];
 	raft_index scrubbed; /* the last log entry that erased the stored replies (FS_OP_SCRUB) */
-	raft_index scrubbed_all; /* the last such entry that also erased replies without values */
-	unsigned fastest_rate;   /* the highest clock rate of any leader so far, in permille */
+	unsigned fastest_rate; /* the highest clock rate of any leader so far, in permille */
 };
 
 /* api_clients.c */

@@ -225,8 +225,6 @@ void api_model_follow(struct sim *s, const struct store_cmd *cmd, const struct f
 		api_nodes_lose_replies(s);
 	if (cmd->op->kind == FS_OP_SCRUB)
 		all->scrubbed = store_applied(s->newest).index;
-	if (cmd->op->kind == FS_OP_SCRUB && store_version(s->newest) < FEATURE_SCRUB_ONLY_VALUES)
-		all->scrubbed_all = all->scrubbed;
 	if (cmd->op->kind == FS_OP_ETCD_GRANT && res->err == 0 && load_is_new_command(s, cmd, res))
 		note_grant(s, cmd->op->lease.id);
 	for (uint64_t lease = API_PLAIN_KEYS; lease < all->n_keys; lease++) {

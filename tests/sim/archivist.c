@@ -51,9 +51,7 @@ static void on_result(void *host, const struct fs_result *res)
 {
 	struct sim_host *h = host;
 
-	if (res->err != RFS_EUNKNOWN || store_version(h->sim->newest) >= FS_VERSION_0_2 ||
-	    !EXCUSED(HISTORY_AWAITS_ABSENT_FOUNDER))
-		mount_check_random_change(h, res->err, TIMEOUT_MS);
+	mount_check_random_change(h, res->err, TIMEOUT_MS);
 	if (res->err == 0)
 		load_note_success(h->load);
 	pause_archivist(h);

@@ -146,8 +146,6 @@ static enum service judge_client(const struct sim_host *h)
 		return SERVICE_NONE;
 	if (service < SERVICE_OVERLOADED && s->now_us < h->record->busy_until_us)
 		service = SERVICE_OVERLOADED;
-	if (service < SERVICE_OLD_LOCK && watch_sessions_lack_keeper(s))
-		service = SERVICE_OLD_LOCK;
 	if (service < SERVICE_POOR_LINE &&
 	    (majority_has_poor_line(s, h->line) || tcp_is_hindered(h, a->verdict.leader)))
 		service = SERVICE_POOR_LINE;
@@ -294,7 +292,6 @@ static bool excuse_doubt(enum service doubt)
 	case SERVICE_SLOW_ENTRY: return EXCUSED(SLOW_ENTRY_DELAYS_OTHER_LOADS);
 	case SERVICE_OVERLOADED: return EXCUSED(SMALL_QUEUE_STARVES_CALLS);
 	case SERVICE_CATCHING_UP: return EXCUSED(CATCHING_UP_DELAYS_CALLS);
-	case SERVICE_OLD_LOCK: return EXCUSED(FIRST_PROTOCOL_AWAITS_KEEPERS);
 	case SERVICE_POOR_LINE: return EXCUSED(POOR_LINE_DELAYS_CALLS);
 	case SERVICE_FORKED: return EXCUSED(FORK_DELAYS_CALLS);
 	case SERVICE_FULL:

@@ -59,16 +59,7 @@ void node_set_port(struct sim_node *v, uint16_t port)
 
 uint32_t node_version(const struct sim_node *v)
 {
-	const struct sim_plan *p = &v->sim->plan;
-
-	return v->is_old ? (uint32_t)p->old_version : plan_version(p);
-}
-
-uint64_t node_count_founders(const struct sim *s)
-{
-	const struct sim_plan *p = &s->plan;
-
-	return p->witness != 0 && p->upgrade_us != 0 && p->old_version < FS_VERSION_0_4 ? SIM_WITNESS - 1 : p->founders;
+	return v->is_old ? FS_VERSION_MIN : plan_version(&v->sim->plan);
 }
 
 void node_init(struct sim_node *v, struct sim *s, unsigned at)
@@ -240,7 +231,7 @@ void node_start(struct sim_node *v)
 		return;
 	node_power_on(v);
 	plan_start_error(v);
-	v->is_old = calendar_has_old_release(v->sim) && !node_is_witness(v);
+	v->is_old = calendar_has_old_release(v->sim);
 	v->inflight_max = (uint32_t)rng_between(&v->sim->rng, 100, 32768);
 	opts = make_options(v);
 	memcpy(opts.yield_to, v->yield_to, sizeof(v->yield_to));

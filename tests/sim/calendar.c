@@ -76,16 +76,6 @@ bool calendar_has_old_release(const struct sim *s)
 	       (s->now_us < s->began_us || s->now_us - s->began_us < s->plan.upgrade_us);
 }
 
-bool calendar_is_upgrading(const struct sim *s)
-{
-	if (s->plan.upgrade_us == 0)
-		return false;
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (v->is_old)
-			return true;
-	return store_version(s->newest) < FS_VERSION_MAX;
-}
-
 /* Upgrade one node that still runs the old release, by restarting it. */
 static void upgrade_a_node(struct sim *s)
 {

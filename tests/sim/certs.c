@@ -63,7 +63,7 @@ void certs_free(struct sim *s)
 
 bool certs_have_founders_joined(const struct sim *s)
 {
-	for (unsigned i = 0; s->certs != NULL && i < node_count_founders(s); i++)
+	for (unsigned i = 0; s->certs != NULL && i < s->plan.founders; i++)
 		if (s->certs->all[i].must_vote)
 			return false;
 	return true;

@@ -340,18 +340,11 @@ static const enum errand_step *choose_errand(struct cert_host *h)
 	return !h->identity->is_welcomed || rng_permille(r, 400) ? revoke_host : NULL;
 }
 
-/* Whether `h` may join now. A witness must wait for the upgrade, because old releases do not support witnesses. */
-static bool can_join(const struct cert_host *h)
-{
-	return !cert_host_is_witness(h) || store_version(h->sim->newest) >= FS_VERSION_0_4 ||
-	       !EXCUSED(LOADS_AWAIT_THEIR_VERSION);
-}
-
 void errand_begin(struct cert_host *h)
 {
 	const enum errand_step *errand;
 
-	if (h->step != NULL || h->must_vote || !can_join(h))
+	if (h->step != NULL || h->must_vote)
 		return;
 	errand = choose_errand(h);
 	h->contact = draw_contact(h->sim);
@@ -399,7 +392,7 @@ void errand_mend(struct cert_host *h)
 		v->lost = false;
 		v->seen.lost = NULL;
 	}
-	if (h->step != NULL || !h->must_vote || !can_join(h))
+	if (h->step != NULL || !h->must_vote)
 		return;
 	errand = choose_repair(h);
 	h->must_vote = errand != NULL;

@@ -169,12 +169,8 @@ static void start_clone(struct sim *s)
 	struct sim_clones *all = s->clones;
 	struct sim_node *clone = &s->nodes[s->plan.nodes];
 	const struct sim_node *original = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
-	const bool is_recovered = s->plan.clone == CLONE_IS_RECOVERED &&
-	                          !node_is_witness(original) && !calendar_is_upgrading(s);
+	const bool is_recovered = s->plan.clone == CLONE_IS_RECOVERED && !node_is_witness(original);
 
-	if (calendar_is_upgrading(s) && s->plan.old_version < FEATURE_COMPARISON &&
-	    EXCUSED(OLD_RELEASE_LACKS_FEATURE))
-		return;
 	if ((!node_has_sound_data(original) || !operator_is_settled(s, original) ||
 	     original->conf_now.n_voters < 2) &&
 	    EXCUSED(CLONE_NEEDS_PEERS))

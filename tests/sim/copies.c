@@ -445,7 +445,6 @@ const struct load_kind copies_load = {
         .setting = PLAN_FIELD(copies),
         .dir = DIR_NAME,
         .needs_inode = true,
-        .version = FS_VERSION_0_2,
         .start = start_copies,
         .check = follow_entry,
         .find_work = find_work,

@@ -275,7 +275,6 @@ static void free_deployer(struct sim *s)
 const struct load_kind deployer_load = {
         .setting = PLAN_FIELD(deploys),
         .dir = "+app",
-        .version = FS_VERSION_0_3,
         .start = start_deployer,
         .check = check_deployment,
         .stop = kill_writer,

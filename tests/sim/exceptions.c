@@ -14,15 +14,8 @@ static const struct exception {
 	struct excuse *excuse;
 } exceptions[] = {
         {"anonymous", "certs rights_every_us", &excuse_RIGHTS_NEED_CERTIFICATES},
-        {"first_version",
-         "certs history witness rights_every_us deploys maps locks shares holds api copies admin "
-         "ranges updates sync_turns upgrade_us move_every_us rollback fork forge recover clone "
-         "standbys",
-         &excuse_OLD_RELEASE_LACKS_FEATURE},
-        {"transfers", "loads faults history first_version slow_entries",
-         &excuse_TRANSFERS_RUN_ALONE},
-        {"disaster", "loads faults first_version transfers slow_entries",
-         &excuse_DISASTERS_RUN_ALONE},
+        {"transfers", "loads faults history slow_entries", &excuse_TRANSFERS_RUN_ALONE},
+        {"disaster", "loads faults transfers slow_entries", &excuse_DISASTERS_RUN_ALONE},
         {"slow_entries", "faults admin errand_every_us raise", &excuse_SLOW_ENTRIES_RUN_ALONE},
         {"admin", "change rot wipe spoil forge recover clone", &excuse_ADMIN_COUNTS_LOSSES},
         {"admin", "move_every_us", &excuse_ADMIN_KNOWS_ALL_ADDRESSES},

@@ -431,6 +431,6 @@ void faults_end(struct sim *s)
 		if (!v->up)
 			node_start(v);
 	}
-	if (s->totals.changes > 0 || s->operated || s->plan.nodes > node_count_founders(s))
+	if (s->totals.changes > 0 || s->operated || s->plan.nodes > s->plan.founders)
 		operator_start(s);
 }

@@ -4,7 +4,6 @@
 
 #include <string.h>
 #include "../../src/base/mem.h"
-#include "../../src/model/features.h"
 #include "rollbacks.h"
 #include "witness.h"
 
@@ -194,8 +193,7 @@ static void follow_log_writes(const struct sim_node *v, struct fork_memory *m)
 	else if (st.last.index > p->unlogged.last)
 		return;
 	p->unlogged.last = st.last.index;
-	if (v->store != NULL &&
-	    (store_version(v->store) >= FEATURE_ANCESTRY || !EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS)))
+	if (v->store != NULL)
 		p->unlogged.applied = m->state.pos.index;
 }
 

@@ -1,5 +1,5 @@
 /* A model of what a node must remember of its own past, in simulations with the setting `fork` or `forge`:
- *   - the digests after its last 16,384 entries. From protocol version 8 on, these survive restarts and Raft snapshots;
+ *   - the digests after its last 16,384 entries. These survive restarts and Raft snapshots;
  *   - which entries it applied in its last 256 terms. A crash may lose those that the node had no time to save;
  *   - that an entry is committed, if the node applied the entry before its last write to the log;
  *   - the terms of the entries that are still in its log.

@@ -11,7 +11,7 @@ void jobs_label(struct sim_host *h, struct client_req *r)
 	struct change_source source = {0};
 	uint64_t i;
 
-	/* Sometimes name no job, as the clients of older releases do. */
+	/* Sometimes name no job, as a client may. */
 	if (s->plan.jobs == 0 || rng_permille(rng, 30))
 		return;
 	i = rng_permille(rng, 500) ? 0 : rng_below(rng, s->plan.jobs);

@@ -56,7 +56,7 @@ const struct kept_plan kept_plans[] = {
         /* An older node that was just removed does not get the new protocol version. */
         {"old_node_leaves", 2,
          "plain,clients=1,client_think_us=200000,founders=4,nodes=5,change=19,"
-         "fault_every_us=150000,upgrade_us=1000000,old_version=3",
+         "fault_every_us=150000,upgrade_us=1000000",
          "{$a leads, $b is old, $a still sends to the removed $b, not $a has an old member}"},
         /* A leader does not take the entries of a lost disk for those of the new one. */
         {"lost_disk_in_upgrade", 2,

@@ -184,21 +184,11 @@ static bool find_or_make_dir(struct sim_load *load)
 	return res.err == 0;
 }
 
-static bool has_version(const struct sim *s, uint32_t version)
-{
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (v->up && v->role == RAFT_LEADER && store_version(v->store) < version &&
-		    store_version(s->newest) >= version && EXCUSED(LOADS_AWAIT_THEIR_VERSION))
-			return false;
-	return store_version(s->newest) >= version || !EXCUSED(LOADS_AWAIT_THEIR_VERSION);
-}
-
 static void try_to_start(struct sim_load *load)
 {
 	struct sim *s = load->sim;
 
-	if (!has_version(s, load->kind->version) ||
-	    (load->kind->needs_inode && load->ino == 0 && !find_or_make_dir(load)))
+	if (load->kind->needs_inode && load->ino == 0 && !find_or_make_dir(load))
 		return;
 	load->state = LOAD_RUNS;
 	load->has_memory = true;

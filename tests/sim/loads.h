@@ -68,7 +68,6 @@ struct load_kind {
 	/* The first load of a run with this flag works in the root, not in `dir`. */
 	bool may_use_root;
 	bool needs_inode; /* the simulator creates `dir` before the load starts */
-	uint32_t version; /* the load starts when the cluster has this protocol version */
 	/* The paths of the files whose locks an operator may break. */
 	const char *const *locked;
 	size_t n_locked;

@@ -154,7 +154,6 @@ static void free_lockers(struct sim *s)
 
 const struct load_kind lockers_load = {
         .setting = PLAN_FIELD(locks),
-        .version = FS_VERSION_1_0, /* earlier locks differ from those of Linux */
         .locked = (const char *const[]){LOCK_PATH},
         .n_locked = 1,
         .start = start_lockers,

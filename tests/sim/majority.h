@@ -18,7 +18,6 @@ enum service {
 	SERVICE_SLOW_ENTRY,
 	SERVICE_OVERLOADED,
 	SERVICE_CATCHING_UP,
-	SERVICE_OLD_LOCK,
 	SERVICE_POOR_LINE,
 	SERVICE_FORKED,
 	SERVICE_NONE, /* there is no majority, or the time for an election or a reconnect runs */

@@ -165,7 +165,6 @@ static void free_mappers(struct sim *s)
 
 const struct load_kind mappers_load = {
         .setting = PLAN_FIELD(maps),
-        .version = FS_VERSION_0_4,
         .locked = (const char *const[]){LOCK_PATH},
         .n_locked = 1,
         .start = start_mappers,

@@ -198,8 +198,7 @@ static struct fs_op choose_etcd_change(struct sim *s, struct sim_mount *m, struc
 	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
 	struct etcd_step step = PICK(s, steps);
 
-	if (s->plan.any_key != 0 &&
-	    client_protocol_version(m->host->client) >= FS_VERSION_0_2) {
+	if (s->plan.any_key != 0) {
 		static const char *const keys[] = {"a", "/a", "a/a", "/a/b", "a/", "b/a", "b"};
 
 		op.flags = FS_F_ANY_KEY;

@@ -84,11 +84,6 @@ static bool depends_on_tree(int code)
 
 void mount_check_random_change(const struct sim_host *h, int result, uint64_t timeout_ms)
 {
-	const bool may_be_old =
-	        h->sim->plan.upgrade_us != 0 || store_version(h->sim->newest) < FS_VERSION_MAX;
-
-	if (result == -EOPNOTSUPP && may_be_old && EXCUSED(LOADS_AWAIT_THEIR_VERSION))
-		return;
 	if (!(depends_on_tree(result) && EXCUSED(RANDOM_CHANGES_MAY_FAIL)))
 		mount_check_result(h, result, timeout_ms);
 }

@@ -186,7 +186,7 @@ void node_propose(struct sim_node *v, const struct fs_op *op)
 {
 	node_begin_turn(v);
 	if (!core_is_inactive(v->replica->core) && core_leads(v->replica->core) &&
-	    !replica_is_mid_entry(v->replica))
+	    !replica_is_mid_entry(v->replica) && store_version(v->store) >= FS_VERSION_MIN)
 		changes_add_own(v->replica->changes, op);
 	node_end_turn(v);
 }
@@ -302,7 +302,7 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
 {
 	const struct sim_node *v = ctx;
-	const uint64_t n = v->sim->certs != NULL ? 1 : node_count_founders(v->sim);
+	const uint64_t n = v->sim->certs != NULL ? 1 : v->sim->plan.founders;
 
 	(void)err;
 	for (unsigned i = 0; i < n && !v->joins && v->id <= n; i++) {

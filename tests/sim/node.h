@@ -93,7 +93,7 @@ struct sim_node {
 	bool has_started; /* with this disk */
 	bool had_entries; /* in its log, when it last stopped */
 	bool is_clone; /* see clones.h; watch.h does not check it */
-	bool is_old; /* its program supports only sim_plan.old_version */
+	bool is_old; /* its program is the last release, which supports only FS_VERSION_MIN */
 	uint64_t boot_id; /* this and last_current: see struct replica_opts */
 	struct clock_moment last_current;
 	struct wire_recovery recovery; /* where its log ended when it was recovered */
@@ -164,8 +164,6 @@ void node_propose(struct sim_node *v, const struct fs_op *op);
 const char *node_address(const struct sim_node *v); /* that of host_node() */
 void node_set_port(struct sim_node *v, uint16_t port);
 uint32_t node_version(const struct sim_node *v); /* the newest protocol version that it supports */
-/* The number of voters when the loads begin. An old release has no witness, so that one joins after the upgrade. */
-uint64_t node_count_founders(const struct sim *s);
 void node_init(struct sim_node *v, struct sim *s, unsigned at);
 /* does nothing if the node is absent, or if the last start failed because of a damaged disk */
 void node_start(struct sim_node *v);

@@ -32,7 +32,7 @@ static bool is_damaged(const struct sim_node *v)
 
 static bool is_too_old_to_add(const struct sim_node *v, const struct sim_node *leader)
 {
-	return v->is_old && store_version(leader->store) > v->sim->plan.old_version &&
+	return v->is_old && store_version(leader->store) > FS_VERSION_MIN &&
 	       !raft_conf_is_member(raft_get_conf(leader->raft), v->id);
 }
 
@@ -163,9 +163,9 @@ bool operator_trusts_file(const struct sim *s, const struct sim_node *v)
 {
 	unsigned lost = 0;
 
-	for (unsigned i = 0; i < node_count_founders(s); i++)
+	for (unsigned i = 0; i < s->plan.founders; i++)
 		lost += s->nodes[i].lost || is_still_empty(&s->nodes[i]) || i == v->at;
-	return lost <= (node_count_founders(s) - 1) / 2 || !EXCUSED(EMPTY_FOUNDERS_JOIN);
+	return lost <= (s->plan.founders - 1) / 2 || !EXCUSED(EMPTY_FOUNDERS_JOIN);
 }
 
 /* Whether a majority of the nodes in `ids` still has its data if node `v` loses its disk. */
@@ -230,13 +230,7 @@ static bool can_pass_for_new(const struct raft_conf *c, const struct sim_node *v
 {
 	if (!raft_conf_is_voter(c, v->id) || raft_conf_member(c, v->id)->incarnation != 0)
 		return false;
-	if (raft_conf_quorum(c, is_unaware, v) != 0)
-		return EXCUSED(MAJORITY_NEVER_HEARD_OF_DISK);
-	for (unsigned i = 0; i < c->n_voters; i++)
-		if (c->voters[i] != v->id && is_unaware(v, c->voters[i]))
-			return calendar_is_upgrading(v->sim) && v->sim->plan.old_version < FEATURE_COMPARISON &&
-			       EXCUSED(OLD_RELEASE_LACKS_FEATURE);
-	return false;
+	return raft_conf_quorum(c, is_unaware, v) != 0 && EXCUSED(MAJORITY_NEVER_HEARD_OF_DISK);
 }
 
 bool operator_may_lose(struct sim *s, const struct sim_node *v)

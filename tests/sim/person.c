@@ -55,8 +55,7 @@ void person_edit(void *editor)
 
 	host_after(e->host, rng_below(&s->rng, s->plan.run_us / PERSON_EDITS_MAX), person_edit, e);
 	if (e->n_unanswered > 0 || all->n_tries == PERSON_EDITS_MAX || s->past->mode != PAST_ON ||
-	    (!has_room_for_edit(s) && EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||
-	    (!watch_past_has_point_policy(s->past) && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	    (!has_room_for_edit(s) && EXCUSED(HISTORY_OVER_ITS_LIMIT)))
 		return;
 	memset(text, (int)++all->n_tries, sizeof(text));
 	e->n_unanswered++;

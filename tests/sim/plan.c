@@ -20,7 +20,7 @@ static uint64_t draw_value(size_t field, uint64_t seed, bool is_chosen)
 	return rng_between(&r, range.least, range.most);
 }
 
-/* ---- the nodes and versions without which a setting would mean nothing ---- */
+/* ---- the nodes without which a setting would mean nothing ---- */
 
 static void fit_nodes(struct sim_plan *p)
 {
@@ -42,14 +42,6 @@ static void fit_nodes(struct sim_plan *p)
 	}
 	if (p->clone != 0) /* it needs a place */
 		p->nodes = MIN(p->nodes, SIM_NODES_MAX - 1);
-}
-
-static void fit_versions(struct sim_plan *p)
-{
-	if (p->certs != 0)
-		p->old_version = MAX(p->old_version, FS_VERSION_0_2);
-	if (p->history != SIM_HISTORY_NONE && p->upgrade_us != 0 && (p->untuned == 0 || p->old_version < FS_VERSION_0_2))
-		p->history = SIM_HISTORY_BY_ADMIN;
 }
 
 /* ---- sizes with which a short run reaches more; plans with `untuned` keep the others ---- */
@@ -111,9 +103,6 @@ static void tune_times(struct sim_plan *p)
 
 static void avoid_sizes(struct sim_plan *p)
 {
-	if (p->admin != 0 && p->witness != 0 && p->upgrade_us != 0 && p->old_version < FS_VERSION_0_4 &&
-	    EXCUSED(ADMIN_EXPECTS_VOTING_WITNESS))
-		p->old_version = FS_VERSION_0_4;
 	if (p->hog != 0 && (p->keep_s != PAST_KEEP_S_DEFAULT || p->modes != 0) && EXCUSED(ONLY_HOG_REMOVES_VERSIONS)) {
 		p->keep_s = PAST_KEEP_S_DEFAULT;
 		p->modes = 0;
@@ -123,7 +112,6 @@ static void avoid_sizes(struct sim_plan *p)
 static void fit_plan(struct sim_plan *p)
 {
 	fit_nodes(p);
-	fit_versions(p);
 	if (p->untuned == 0) {
 		tune_mounts(p);
 		tune_history(p);
@@ -233,7 +221,7 @@ void plan_describe(const struct sim_plan *p, char text[PLAN_TEXT_BYTES])
 
 uint32_t plan_version(const struct sim_plan *p)
 {
-	if (p->first_version != 0)
+	if (p->pinned != 0)
 		return FS_VERSION_MIN;
 	return p->raise != 0 ? FS_VERSION_TEST : FS_VERSION_MAX;
 }

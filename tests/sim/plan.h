@@ -73,7 +73,7 @@ struct sim_plan {
 	/* Nodes probe their idle disks; with `admin`, an idle disk also fails. */
 	uint64_t idle_disks;
 	uint64_t raise;         /* the cluster upgrades to a future protocol version */
-	uint64_t first_version; /* the cluster stays at the first protocol version */
+	uint64_t pinned;        /* the cluster stays at the protocol version of the last release */
 	uint64_t sorting; /* even small directories get a sorted index, built one name per step */
 	uint64_t name_hashes; /* names hash to only this many values, which forces collisions */
 
@@ -134,7 +134,7 @@ struct sim_plan {
 	uint64_t switch_off; /* a node's host is switched off for a few seconds */
 
 	/* ---- faults with their own schedule ---- */
-	/* Until this time, the nodes support only the protocol version `old_version`. */
+	/* Until this time, the nodes run the last release, which supports only FS_VERSION_MIN. */
 	uint64_t upgrade_us;
 	uint64_t short_us; /* all disks alternate between free space and none, each for this time */
 	uint64_t handover_us;   /* average time until a mount is handed over to a new process */
@@ -168,7 +168,6 @@ struct sim_plan {
 	uint64_t lease_ms, lease_quiet_ms, lease_holds, check_step_bytes;
 	uint64_t keep_s, history_bytes; /* the limits that the admin sets for the history */
 	uint64_t past_steps;            /* as in struct store_limits */
-	uint64_t old_version;
 	uint64_t untuned; /* plan.c does not tune the sizes and times to the loads and faults */
 	/* If not 0, seeds the events of a disaster and the administrator's choices. */
 	uint64_t admin_seed;

@@ -339,7 +339,6 @@ const struct load_kind rangers_load = {
         .setting = PLAN_FIELD(ranges),
         .dir = DIR,
         .needs_inode = true,
-        .version = FS_VERSION_1_3,
         .locked = (const char *const[]){DIR "/cells"},
         .n_locked = 1,
         .start = start_rangers,

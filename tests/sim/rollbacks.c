@@ -359,10 +359,6 @@ static bool forge_state(struct sim *s)
  * need a time in which the members do not change. */
 static bool can_judge(const struct sim *s)
 {
-	if (calendar_is_upgrading(s) &&
-	    s->plan.old_version < (s->plan.takeover != 0 ? FEATURE_STANDBYS : FEATURE_COMPARISON) &&
-	    EXCUSED(OLD_RELEASE_LACKS_FEATURE))
-		return false;
 	if (s->plan.rollback != 0)
 		return true;
 	if (s->plan.takeover != 0)

@@ -282,7 +282,6 @@ static void free_secret(struct sim *s)
 
 const struct load_kind secret_load = {
         .setting = PLAN_FIELD(secret_bytes),
-        .version = FS_VERSION_0_2,
         .start = start_secret,
         .find_work = find_work,
         .free = free_secret,

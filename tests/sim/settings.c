@@ -29,7 +29,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         OPTION(tentative, 250, 1, 1),
         OPTION(idle_disks, 600, 1, 1),
         OPTION(raise, 300, 1, 1),
-        OPTION(first_version, 19, 1, 1),
+        OPTION(pinned, 19, 1, 1),
         OPTION(sorting, 100, 1, 1),
         OPTION(name_hashes, 80, 2, 2),
 
@@ -160,7 +160,6 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         MIXED(history_bytes, PAST_BYTES_DEFAULT, PAST_BYTES_DEFAULT, 600, PAST_BYTES_MIN,
               PAST_BYTES_MIN),
         MIXED(past_steps, 16, 256, 500, 16, 32),
-        MIXED(old_version, FS_VERSION_MIN, FS_VERSION_MIN, 700, FS_VERSION_0_2, FS_VERSION_MAX - 1),
         OPTION(untuned, 100, 1, 1),
         OPTION(admin_seed, 0, 1, 999999),
         NUMBER(variant, 0, 0),

@@ -240,7 +240,6 @@ const struct load_kind sharers_load = {
         .setting = PLAN_FIELD(shares),
         .dir = "+sharers",
         .needs_inode = true,
-        .version = FS_VERSION_1_0,
         .locked = (const char *const[]){"+sharers/shared"},
         .n_locked = 1,
         .start = start_sharers,

@@ -284,7 +284,6 @@ void calendar_start(struct sim *s);
 void calendar_pass_time(struct sim *s, uint64_t us);
 int64_t calendar_right_date_us(const struct sim_node *v); /* without the fault `wrong_date` */
 bool calendar_has_old_release(const struct sim *s); /* for a node that starts now */
-bool calendar_is_upgrading(const struct sim *s);    /* some node has an old protocol version */
 
 /* net.c */
 void net_send(struct sim *s, const struct sim_node *from, raft_id to, const struct wire_message *m);

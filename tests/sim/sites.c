@@ -53,9 +53,7 @@ static bool add_standby(struct sim_sites *all)
 		    ((all->unadded >> v->at & 1) != 0 && has_given_up_joining(v) &&
 		     EXCUSED(STANDBY_FAILS_TO_JOIN)))
 			all->unadded &= ~(1u << v->at);
-		if ((all->unadded >> v->at & 1) == 0 ||
-		    (v->up && v->is_old && s->plan.old_version < FS_VERSION_1_1 &&
-		     EXCUSED(OLD_RELEASE_LACKS_FEATURE)))
+		if ((all->unadded >> v->at & 1) == 0)
 			continue;
 		if (s->certs != NULL) {
 			errand_join_as_standby(cert_host_of(v));
@@ -231,8 +229,7 @@ static void decide(struct sim_sites *all)
 	const uint64_t choice = rng_below(&all->rng, 100);
 	struct sim *s = all->sim;
 
-	if (st == NULL || takeovers_have_split(s) || takeovers_have_cut(s) ||
-	    (store_version(s->newest) < FS_VERSION_1_1 && EXCUSED(LOADS_AWAIT_THEIR_VERSION)))
+	if (st == NULL || takeovers_have_split(s) || takeovers_have_cut(s))
 		return;
 	if (continue_switchover(all) || add_standby(all))
 		return;

@@ -563,7 +563,6 @@ static void free_syncers(struct sim *s)
 
 const struct load_kind syncers_load = {
         .setting = PLAN_FIELD(sync_turns),
-        .version = FS_VERSION_0_2,
         .start = start_syncers,
         .check = check_syncers,
         .find_work = find_work,

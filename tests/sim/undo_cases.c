@@ -164,7 +164,7 @@ static void free_tree_in_passing(struct undo_case *c)
 		index = apply_change(c, UNDONE, PAST_KEEP_NOTHING, put_op("+calm")).index;
 	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, put_op("+tree"));
 	sim_trace(c->w->sim, "a command's entries free another one's tree");
-	if (!plan_case(c, index) && !watch_past_may_blame_cleanup(c->w, c->w->n_entries - 1) &&
+	if (!plan_case(c, index) &&
 	    !(c->w->sim->plan.name_hashes != 0 && EXCUSED(COLLIDING_NAME_BLOCKS_UNDO)))
 		sim_fail(c->w->sim, "an undo takes the cleanup in its entries for its own change");
 }
@@ -180,7 +180,7 @@ static void change_siblings(struct undo_case *c, enum command by, enum past_keep
 
 static void check_beside_siblings(struct undo_case *c, raft_index index)
 {
-	if (!plan_case(c, index) && !watch_past_may_confuse_names(c->w, c->w->n_entries - 1))
+	if (!plan_case(c, index))
 		sim_fail(c->w->sim, "another name with the same hash blocks an undo");
 }
 
@@ -264,10 +264,7 @@ void undo_cases_try_late_point(struct past_watch *w)
 	for (unsigned i = 0; i < CLEANUP_ENTRIES; i++)
 		(void)undo_copy_change(c.copy, OTHER, PAST_KEEP_NOTHING, &failing);
 	(void)apply_change(&c, UNDONE, PAST_KEEP_CHANGE, chmod_op(file.ino, 0400));
-	if (cluster_ask(undo_copy_cluster(c.copy), &read, &res) == 0 &&
-	    res.attr.mode != file.mode &&
-	    !(store_version(w->sim->newest) < FEATURE_EXACT_IMAGES &&
-	      EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	if (cluster_ask(undo_copy_cluster(c.copy), &read, &res) == 0 && res.attr.mode != file.mode)
 		sim_fail(w->sim, "the point before a chmod shows the later mode");
 	undo_copy_free(c.copy);
 }

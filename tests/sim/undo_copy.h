@@ -32,7 +32,7 @@ bool watch_undo_plan(struct past_watch *w, struct cluster *cluster, raft_index i
 /* undo_cases.c */
 void undo_cases_try_one(struct past_watch *w);
 /* Check that a point of the history stays correct if the background cleanup modifies a file after the point's change,
- * but before the point is created. Works with every protocol version. */
+ * but before the point is created. */
 void undo_cases_try_late_point(struct past_watch *w);
 
 #endif

@@ -359,7 +359,6 @@ static void free_updaters(struct sim *s)
 const struct load_kind updaters_load = {
         .setting = PLAN_FIELD(updates),
         .dir = UPDATERS_DIR,
-        .version = FS_VERSION_1_3,
         .locked = &updated_paths[UPDATED_UNDER_FLOCK],
         .n_locked = 2,
         .start = start_updaters,

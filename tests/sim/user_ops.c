@@ -407,11 +407,9 @@ static bool needs_special_args(enum fs_op_kind kind)
 
 /* Whether a simulated user may send this operation. Those for sessions and cache leases are excluded, because the
  * client library sends them itself. */
-static bool is_choosable(const struct sim *s, enum fs_op_kind kind, bool changes)
+static bool is_choosable(enum fs_op_kind kind, bool changes)
 {
 	return fs_op_is_known(kind) && fs_op_is_write(kind) == changes &&
-	       !(kind == FS_OP_CHECKSUM && s->plan.upgrade_us != 0 &&
-	         EXCUSED(LOADS_AWAIT_THEIR_VERSION)) &&
 	       fs_op_by(kind) != FS_BY_SERVER && kind != FS_OP_SESSION_OPEN &&
 	       kind != FS_OP_SESSION_CLOSE && kind != FS_OP_RENEW && kind != FS_OP_LOCK_AWAIT &&
 	       !(needs_special_args(kind) && EXCUSED(USERS_LACK_SOME_OPERATIONS));
@@ -446,7 +444,7 @@ struct fs_op user_choose_op(struct sim *s, unsigned user, bool changes)
 
 	if (!changes && point != 0 && happens(s, 500))
 		return make_past_read(s, user, point);
-	while (!is_choosable(s, kind, changes))
+	while (!is_choosable(kind, changes))
 		kind = (enum fs_op_kind)rng_below(&s->rng, FS_OP_KINDS_END);
 	return user_make_op(s, user, kind);
 }

@@ -35,11 +35,6 @@ static void boot_user(struct sim *s, struct sim_user *u)
 	host_after(u->host, 1, work, u);
 }
 
-static bool leads_with_rights(const struct sim_node *v)
-{
-	return node_leads(v) && store_version(v->store) >= FS_VERSION_0_2;
-}
-
 static void prepare_users(struct sim *s)
 {
 	s->users = mem_zalloc(sizeof(*s->users));
@@ -202,7 +197,7 @@ static void change_rights(struct sim *s, struct sim_user *admin)
 	/* If the cluster manages its certificates, only its leader writes rosters. */
 	for (unsigned i = 0; op.kind == FS_OP_ROSTER_SET && s->certs == NULL && i < s->plan.nodes;
 	     i++)
-		if (leads_with_rights(&s->nodes[i]))
+		if (node_leads(&s->nodes[i]))
 			node_propose(&s->nodes[i], &op);
 }
 
@@ -347,7 +342,6 @@ static void work(void *ctx)
 const struct load_kind users_load = {
         .setting = PLAN_FIELD(rights_every_us),
         .may_use_root = true,
-        .version = FS_VERSION_0_2,
         .prepare = prepare_users,
         .start = start_users,
         .check = watch_rights_applied,

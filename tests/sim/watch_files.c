@@ -17,7 +17,6 @@
 #include "watch_sessions.h"
 
 #define RECORD_BYTES_MIN 16u
-#define ANY_VERSION      SIZE_MAX
 #define OTHER_USER       1000u
 
 /* The data of one write(2), identified by a unique number. Record 0 stands for an empty file, and record 1 is the
@@ -507,18 +506,15 @@ static bool shows_other_descriptor(const struct process *p)
 }
 
 /* A script has opened a file with O_TRUNC, and now closes its last descriptor without a write. Allow a log entry to
- * empty the file. Before protocol version 3, allow that even if others have changed the file since open(2).
+ * empty the file, unless others have changed the file since open(2).
  *
  * The file must be empty when close(2) returns. */
 static void allow_emptying(struct script_watch *sw, const struct process *p)
 {
 	struct shared_file *f = file_of_script(sw);
-	size_t at = sw->sim->plan.first_version != 0 && EXCUSED(FIRST_PROTOCOL_TRUNCATES_LATE)
-	                    ? ANY_VERSION
-	                    : sw->truncation.version_after;
 
-	if (at > f->may_empty_at)
-		f->may_empty_at = at;
+	if (sw->truncation.version_after > f->may_empty_at)
+		f->may_empty_at = sw->truncation.version_after;
 	if (!sw->truncation.has_failed && p->fds[p->call.fd]->n_descriptors == 1)
 		sw->truncation.due_pid = p->pid;
 	if (sw->truncation.due_pid == p->pid && p->fds[SIMILAR_FD] != NULL && !p->is_exiting)

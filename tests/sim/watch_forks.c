@@ -9,7 +9,6 @@
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
-#include "../../src/model/features.h"
 #include "../../src/replica/replica_priv.h"
 #include "programs.h"
 #include "rollbacks.h"
@@ -25,7 +24,7 @@ struct fork_state {
 	uint32_t entry_crc; /* of the last entry */
 	unsigned n_entries; /* more than 1: different entries have led to this state */
 	bool is_forged;
-	bool is_in_ancestry; /* its protocol version makes all later stores remember it */
+	bool is_in_ancestry; /* later stores remember it; false until a new cluster has its protocol version */
 	UT_hash_handle hh;
 };
 
@@ -99,8 +98,6 @@ static bool is_overwriting_excused(const struct sim_node *v, const struct fork_s
 	/* Both branches have the same entries. The restart has only undone a forgery, or preceded one. */
 	if (was_set_back && (lost->is_forged || now->is_forged))
 		return EXCUSED(FORGERY_ENDS_CHECKS);
-	if (!now->is_in_ancestry || (was_set_back && !lost->is_in_ancestry))
-		return EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS);
 	return was_set_back && lost->key.pos.index > fork_memory_commit_at_start(v) &&
 	       lost->key.pos.term != now->key.pos.term && EXCUSED(LAST_WRITE_LOOKS_UNCOMMITTED);
 }
@@ -122,8 +119,7 @@ static void record_state(struct sim_node *v, const struct fork_state *before)
 		st = mem_zalloc(sizeof(*st));
 		*st = (struct fork_state){.key = key,
 		                          .before = before,
-		                          .is_in_ancestry =
-		                                  store_version(v->store) >= FEATURE_ANCESTRY};
+		                          .is_in_ancestry = store_version(v->store) >= FS_VERSION_MIN};
 		HASH_ADD(hh, all->states, key, sizeof(key), st);
 	}
 	n->state = st;
@@ -212,8 +208,7 @@ static void check_replaced_log(const struct sim_node *v, raft_index applied)
 	    st->key.pos.term == last.term && st->n_entries == 1 &&
 	    wal_read(core_wal(v->replica->core), last.index, 1, 1, &e, &(struct rfs_err){0}) == 1 &&
 	    sum_entry(&e) != st->entry_crc &&
-	    !(replica_is_damaged(v->replica) && EXCUSED(DAMAGED_STORE_FORGETS)) &&
-	    !(!st->is_in_ancestry && EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS)))
+	    !(replica_is_damaged(v->replica) && EXCUSED(DAMAGED_STORE_FORGETS)))
 		sim_fail(v->sim,
 		         "node %u installs a snapshot with another entry %llu of the same term",
 		         v->at + 1, ull(last.index));
@@ -269,24 +264,6 @@ static enum recall recall_state_of(const struct sim_node *v, const struct sim_no
 	return fork_memory_recall(v, state->pos, state->value);
 }
 
-/* Whether `ahead` has passed the index of `behind` with an old protocol version, and need not remember its digest. */
-static bool has_forgotten_digest(const struct sim_node *ahead, const struct sim_node *behind)
-{
-	const raft_index index = find_record(behind)->state->key.pos.index;
-	const struct fork_state *own = find_ancestor(find_record(ahead)->state, index);
-	const enum recall recall = recall_state_of(ahead, behind);
-
-	return index != 0 && own != NULL && own != find_record(ahead)->state &&
-	       !own->is_in_ancestry && (recall == RECALL_NOTHING || recall == RECALL_TERM);
-}
-
-/* Whether two nodes with different data may overlook the difference. */
-static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behind)
-{
-	return has_forgotten_digest(ahead, behind) && !reports_difference(ahead, behind) &&
-	       EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS);
-}
-
 /* Whether `v` has reported every node whose state differs from its own. If it agrees with no majority, it must
  * report itself as diverged. */
 static bool has_reported(const struct sim_node *v)
@@ -297,8 +274,7 @@ static bool has_reported(const struct sim_node *v)
 	if (replica_is_diverged(v->replica) || node_is_witness(v))
 		return true;
 	for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
-		if (is_same_side(find_record(v)->state, find_record(o)->state) || is_hidden(v, o) ||
-		    is_hidden(o, v))
+		if (is_same_side(find_record(v)->state, find_record(o)->state))
 			n_same++;
 		else if (!replica_is_diverged(o->replica) && !reports_difference(v, o))
 			return false;
@@ -370,7 +346,7 @@ static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_nod
 
 		for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
 			n += counts(o) && !reports_difference(v, o) &&
-			     (has_data_of(newest, find_record(o)->state) || is_hidden(v, o));
+			     has_data_of(newest, find_record(o)->state);
 		if (n > s->plan.nodes / 2)
 			return true;
 	}
@@ -420,28 +396,15 @@ static bool has_branch_with_majority(const struct sim *s)
 	return false;
 }
 
-/* Whether a node has once had the state of another, but need not remember enough of it to prove that. */
-static bool has_forgotten_agreement(const struct sim *s)
-{
-	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v))
-		for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
-			if (has_data_of(find_record(v)->state, find_record(o)->state) &&
-			    has_forgotten_digest(v, o) && !remembers_state_of(v, o))
-				return true;
-	return false;
-}
-
 /* Check that the cluster has a reason to serve nothing. */
 static void check_split(struct sim *s)
 {
 	if (has_side_of(s, has_majority))
 		sim_fail(s, "too many nodes are diverged, although a majority agrees");
-	if (!has_branch_with_majority(s)) {
-		if (!EXCUSED(FORK_LEAVES_NO_MAJORITY))
-			sim_fail(s, "no majority has the same data");
-	} else if (!(has_forgotten_agreement(s) && EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS))) {
+	if (has_branch_with_majority(s))
 		sim_fail(s, "a majority is on one branch, but its nodes cannot prove that");
-	}
+	if (!EXCUSED(FORK_LEAVES_NO_MAJORITY))
+		sim_fail(s, "no majority has the same data");
 }
 
 static uint64_t time_to_report_us(const struct sim_node *v)

@@ -6,18 +6,13 @@
 #include "watch.h"
 #include "watch_past.h"
 
-/* Before protocol version 5, one job (terminal or script) may add JOB_POINTS points to the history, and one host
- * HOST_POINTS. Every POINT_BYTES of saved old data count as one more point. */
-#define JOB_POINTS  500u
-#define HOST_POINTS 2000u
-#define POINT_BYTES 16384u
-/* From protocol version 5 on, fewer changes than this make no file or directory busy, however large they are. */
+/* Fewer changes than this make no file or directory busy, however large they are. */
 #define BUSY_CHANGES_MIN 46u
 
 /* What the newest log entry and the history before it say about keeping versions. */
 struct keeping {
 	raft_index point; /* the last point before the entry */
-	bool was_full, keeps_nothing;
+	bool keeps_nothing;
 };
 
 /* Whether two versions of a name are equal. NULL means that the name does not exist. */
@@ -32,23 +27,6 @@ static const struct copied_file *find_version(const struct past_watch *w, raft_i
 	return tree_find_name(&w->entries[index].tree, name);
 }
 
-/* Before protocol version 5, each job (terminal or script) and each host has a budget of history points. Returns
- * whether a budget may be used up, which would excuse a missing version.
- *
- * The store first charges the job that replaces a version. The job that wrote the version pays only after that budget
- * is used up, so this function can ignore it. */
-static bool may_have_reached_limit(const struct past_watch *w, uint64_t replacing_job)
-{
-	uint64_t of_job = 0, of_all = 0;
-
-	for (size_t i = 0; i < w->n_entries; i++) {
-		of_all += w->entries[i].cost;
-		if (replacing_job == 0 || w->entries[i].job == replacing_job)
-			of_job += w->entries[i].cost;
-	}
-	return of_job >= JOB_POINTS * POINT_BYTES || of_all >= HOST_POINTS * POINT_BYTES;
-}
-
 /* Whether the history may omit the version `old` of another job. NULL stands for a removal. */
 static bool may_omit(const struct past_watch *w, const struct keeping *k,
                      const struct copied_file *old)
@@ -58,9 +36,6 @@ static bool may_omit(const struct past_watch *w, const struct keeping *k,
 
 	if (k->point < w->modes_at && EXCUSED(HISTORY_MODE_UNKNOWN))
 		return true;
-	if (!watch_past_has_point_policy(w))
-		return (k->was_full || may_have_reached_limit(w, job)) &&
-		       EXCUSED(HISTORY_OF_OLD_PROTOCOL);
 	return k->keeps_nothing && (vanishes || job == 0 || w->n_entries > BUSY_CHANGES_MIN) &&
 	       EXCUSED(HISTORY_SAMPLES_BUSY_FILES);
 }
@@ -85,10 +60,6 @@ static void check_name(struct past_watch *w, const struct keeping *k,
 		made--;
 	job = w->entries[made].job;
 	w->sim->totals.versions_left_out++;
-	/* A name can come back with another readdir cookie if hashes collide. */
-	if (old == NULL && find_version(w, made - 1, name)->cookie != name->cookie &&
-	    watch_past_may_confuse_names(w, made))
-		return;
 	if (job == 0 ? !may_omit(w, k, old) && !EXCUSED(CHANGE_NAMES_NO_JOB)
 	             : job != w->entries[index].job && !may_omit(w, k, old))
 		sim_fail(w->sim,
@@ -117,32 +88,21 @@ static void check_versions(struct past_watch *w, struct keeping k)
 			check_name(w, &k, f);
 }
 
-/* Check that a log entry still names the job and command with which jobs_label() has labelled its request. They may be
- * missing while the cluster is being upgraded from protocol version 3. */
+/* Check that a log entry still names the job and command with which jobs_label() has labelled its request. */
 static void check_source(const struct past_watch *w, const struct store_origin *origin)
 {
-	if (origin->source.job != 0 && store_version(w->sim->newest) < FS_VERSION_0_3)
-		sim_fail(w->sim, "entry %zu has a job, which its protocol version does not know",
-		         w->n_entries - 1);
-	if (origin->uid >= SIM_JOB_UID && origin->uid != SIM_JOB_UID + origin->source.command &&
-	    !(w->sim->plan.upgrade_us != 0 && w->sim->plan.old_version < FS_VERSION_0_3 &&
-	      EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	if (origin->uid >= SIM_JOB_UID && origin->uid != SIM_JOB_UID + origin->source.command)
 		sim_fail(w->sim, "entry %zu has lost its job", w->n_entries - 1);
 }
 
-void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
-                        const struct past_status *before)
+void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd)
 {
 	struct watched_entry *e = &w->entries[w->n_entries - 1];
-	const struct keeping k = {.was_full = watch_loads_was_full(w, before),
-	                          .keeps_nothing = cmd != NULL && cmd->origin.point_policy.keep ==
-	                                                                  PAST_KEEP_NOTHING};
+	const struct keeping k = {.keeps_nothing = cmd != NULL && cmd->origin.point_policy.keep == PAST_KEEP_NOTHING};
 
 	if (cmd != NULL) {
 		check_source(w, &cmd->origin);
 		e->job = cmd->origin.source.job;
 	}
 	check_versions(w, k);
-	e->cost = (w->status.n_points > before->n_points ? POINT_BYTES : 0) +
-	          (w->status.bytes > before->bytes ? w->status.bytes - before->bytes : 0);
 }

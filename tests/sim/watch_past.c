@@ -97,8 +97,7 @@ static void check_restored(struct past_watch *w, const struct fs_op *op)
 	rfs_check(restore_step_next(&r, &step));
 	old = tree_find_inode(&w->entries[step.point].tree, step.old_ino);
 	now = tree_find_path(watch_past_present(w->sim), step.key);
-	if ((old->mode == PAST_OFF && EXCUSED(RESTORE_NAMES_UNKEPT_FILE)) ||
-	    (w->entries[step.point].is_inexact && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	if (old->mode == PAST_OFF && EXCUSED(RESTORE_NAMES_UNKEPT_FILE))
 		return;
 	if (now == NULL || now->attr.mode != old->attr.mode || now->attr.uid != old->attr.uid ||
 	    now->parts[COPIED_CONTENT].hash != old->parts[COPIED_CONTENT].hash ||
@@ -128,7 +127,6 @@ static void add_entry(struct past_watch *w, const struct fs_op *op)
 	struct watched_entry e = {tree_copy(&w->copier, w->sim->newest, 0, before), true,
 	                          .points_hash = watch_points_hash(w->sim->newest)};
 
-	e.version = store_version(w->sim->newest);
 	e.last_ino = w->sim->newest->m.next_ino - 1;
 	if (op != NULL)
 		follow_settings(w, &e.tree, op, index);
@@ -140,18 +138,6 @@ static void add_entry(struct past_watch *w, const struct fs_op *op)
 	}
 	w->entries = mem_grow(w->entries, &w->cap_entries, index + 1, sizeof(*w->entries));
 	w->entries[w->n_entries++] = e;
-}
-
-/* Release 0.2.0 has a fault that later releases must repeat while they run its protocol version (FEATURE_EXACT_IMAGES).
- * Suppose that cleanup changes a file after a client's change, and that this change gets its point only later. The
- * next change of the file then saves no image, so the point shows the later inode. */
-static void note_inexact_point(struct past_watch *w, const struct watched_entry *e)
-{
-	const raft_index pending = w->last_change.index;
-
-	if (store_version(w->sim->newest) < FS_VERSION_0_3 && e->owns_tree && !e->is_in_history &&
-	    w->n_points > 0 && w->points[w->n_points - 1].p.index != pending)
-		w->entries[pending].is_inexact = true;
 }
 
 /* The ages of points are measured on the steady clock, so it must not follow a jump of the date. */
@@ -173,7 +159,6 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 {
 	const raft_index index = store_applied(s->newest).index;
 	const uint64_t accepted_ns = cmd != NULL ? cmd->steady_ns : 0;
-	struct past_status before;
 
 	if (s->past == NULL)
 		return;
@@ -189,10 +174,8 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	check_steady_clock(s->past, index);
 	if (cmd != NULL && cmd->op->kind == FS_OP_RESTORE)
 		check_restored(s->past, cmd->op);
-	before = s->past->status;
 	watch_points_applied(s->past, cmd, res);
-	note_inexact_point(s->past, &s->past->entries[index]);
-	watch_jobs_applied(s->past, cmd, &before);
+	watch_jobs_applied(s->past, cmd);
 	watch_undo_applied(s->past, cmd);
 	watch_loads_applied(s->past, cmd);
 	if (s->plan.hog != 0 && s->editors != NULL && cmd != NULL &&
@@ -216,19 +199,6 @@ bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index)
 {
 	return (w->full_at >= index && EXCUSED(HISTORY_WITHOUT_SPACE)) ||
 	       (w->rules_at >= index && EXCUSED(HISTORY_MODE_UNKNOWN));
-}
-
-bool watch_past_may_blame_cleanup(const struct past_watch *w, raft_index index)
-{
-	return w->entries[index].version < FEATURE_HIDDEN_CHANGES &&
-	       EXCUSED(HISTORY_OF_OLD_PROTOCOL);
-}
-
-bool watch_past_may_confuse_names(const struct past_watch *w, raft_index index)
-{
-	return w->sim->plan.name_hashes != 0 &&
-	       w->entries[index].version < FEATURE_COLLIDING_NAMES &&
-	       EXCUSED(HISTORY_OF_OLD_PROTOCOL);
 }
 
 void watch_past_allow_destroying(struct sim *s, uint64_t ino)

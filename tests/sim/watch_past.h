@@ -29,18 +29,9 @@ struct watched_entry {
 	bool owns_tree;       /* false: `tree` is shared with the previous entry */
 	uint64_t points_hash; /* a hash of the store's list of history points */
 	uint64_t last_ino;    /* the highest inode number so far */
-	/* For watch_jobs.c: the job (terminal or script) that has sent the entry's change, and an upper bound for the
-	 * bytes that the entry has added to the history. */
-	uint64_t job, cost;
-	uint64_t ino; /* for watch_loads.c: the inode that the entry's operation names */
+	uint64_t job; /* for watch_jobs.c: the job (terminal or script) that has sent the entry's change */
 	/* The history knows this entry as a change of files. That does not mean that it keeps a point for the entry. */
 	bool is_in_history;
-	/* Protocol version 3 may show a later inode at the point of this entry: see note_inexact_point(). */
-	bool is_inexact;
-	uint32_t version; /* the protocol version after the entry */
-	/* For watch_loads.c: this entry has overwritten file contents, which the history was later allowed to discard
-	 * to save space. */
-	bool may_be_shed;
 	/* For watch_undo.c: the number of the user's command that made this change. */
 	uint32_t command;
 	/* For watch_undo.c: the date of the history's latest change, up to and including this entry. */
@@ -114,16 +105,12 @@ struct past_watch {
 		 * history was turned on. */
 		uint64_t index, date_ns, steady_ns;
 	} last_change;
-	uint64_t saved_bytes; /* the total of all bytes that were ever added to the history */
-	uint64_t peak_bytes;  /* the largest size that the history has had */
-	unsigned n_pauses;
+	uint64_t peak_bytes; /* the largest size that the history has had */
 	/* An upper bound for how full the leader's rate limits for history points are. The leader has a leaky bucket
 	 * for each file and directory. Imagine one bucket that is charged for all changes: this is the time at which it
 	 * would be empty again. */
 	uint64_t paid_ns;
 
-	/* For watch_loads.c: the store's counts of history bytes for each job, as they were before the newest entry. */
-	struct record_load loads[RECORD_LOADS];
 	/* The newest history point from which a PAST_DROP entry has deleted the contents of an unknown file. The checks
 	 * must assume that any file has lost its contents at that point. */
 	raft_index emptied_at;
@@ -131,13 +118,6 @@ struct past_watch {
 
 	bool has_tried_case; /* of undo_cases.c */
 };
-
-/* Whether the leader decides which changes get their own point in the history. Before protocol version 5, the state
- * machine decides. */
-static inline bool watch_past_has_point_policy(const struct past_watch *w)
-{
-	return store_version(w->sim->newest) >= FS_VERSION_0_4;
-}
 
 /* ---- watch_past.c ---- */
 
@@ -147,10 +127,6 @@ bool watch_past_may_lack_room(const struct past_watch *w);
 uint64_t watch_past_disk_limit_bytes(const struct past_watch *w);
 /* Whether the store may have saved no old contents at some entry from `index` on, in any history mode. */
 bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index);
-/* Whether the protocol version at `index` records cleanup as a change of the command in whose entry it runs. */
-bool watch_past_may_blame_cleanup(const struct past_watch *w, raft_index index);
-/* Whether hashes of names collide, and the protocol version at `index` cannot tell such names apart. */
-bool watch_past_may_confuse_names(const struct past_watch *w, raft_index index);
 void watch_past_start(struct sim *s);
 void watch_past_free(struct sim *s);
 /* Call this when the reference store (sim.newest) has applied an entry. `cmd` is NULL if the entry has no command. */
@@ -180,18 +156,12 @@ const char *watch_points_find_work(const struct sim *s);
 
 /* ---- watch_jobs.c ---- */
 
-/* Check that the history has kept the versions that the newest entry replaces. `before` is the history's status before
- * that entry. Call this after watch_points_applied(). */
-void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
-                        const struct past_status *before);
+/* Check that the history has kept the versions that the newest entry replaces. Call this after
+ * watch_points_applied(). */
+void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd);
 
 /* ---- watch_loads.c ---- */
 
-/* Whether the leader must make the history smaller now. */
-bool watch_loads_is_too_large(const struct past_watch *w);
-/* Whether the newest entry must not get a history point, because the history was far above its size limit. `before` is
- * the history's status before that entry. */
-bool watch_loads_was_full(const struct past_watch *w, const struct past_status *before);
 /* Call this for each entry, after the other watch_*_applied() functions of this header. */
 void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd);
 /* Whether the history may have removed the contents that inode `ino` had at `point`, because it was too

@@ -266,7 +266,7 @@ static void check_listed(struct difference *d, const struct past_change *change)
 	if (is_only_unkept(d, old, change))
 		return;
 	if (index <= d->from || index > d->to ||
-	    (removal != 0 && index != removal && !watch_past_may_confuse_names(d->c->w, d->from)))
+	    (removal != 0 && index != removal))
 		sim_fail(d->c->w->sim,
 		         "node %u: the change of '/%.*s' from %llu to %llu names entry %llu",
 		         d->c->node, (int)change->path.len, change->path.p, ull(d->from),
@@ -381,16 +381,14 @@ static void check_node(struct sim_node *v, unsigned times)
 	struct past_watch *w = v->sim->past;
 	const struct check c = {w, v->store, v->at + 1};
 	const raft_index index = store_applied(v->store).index;
-	raft_index last_inexact = 0;
 	struct store_point p, next;
 	size_t n = 0;
 
 	if (watch_points_hash(v->store) != w->entries[index].points_hash)
 		sim_fail(v->sim, "node %u: its points after entry %llu differ from those of others",
 		         c.node, ull(index));
-	for (; store_get_point(v->store, n, &p); n++)
-		if (w->entries[p.index].is_inexact)
-			last_inexact = p.index;
+	while (store_get_point(v->store, n, &p))
+		n++;
 	for (; n > 0 && times > 0; times--) {
 		const size_t i = rng_below(&w->rng, n);
 
@@ -399,9 +397,6 @@ static void check_node(struct sim_node *v, unsigned times)
 			check_gone(&c, p.index);
 			continue;
 		}
-		/* The checks below also read later points. */
-		if (p.index <= last_inexact && EXCUSED(HISTORY_OF_OLD_PROTOCOL))
-			continue;
 		check_point(&c, p.index);
 		watch_times_check(w, v->store, p.index);
 		check_changes(&c, p.index, point_or_now(&c, rng_between(&w->rng, i, n)), false);

@@ -11,22 +11,14 @@
 #include "watch_past.h"
 
 #define MINUTE_NS (60 * NS_PER_S)
-/* Before protocol version 5, the leader does not drop the history's newest point to save space if that point is smaller
- * than this. */
-#define NEWEST_BYTES 1024u
 /* Old names and attributes may exceed the history's limit by that limit, or by this much (docs/internals/past.md). */
 #define NAMES_BYTES_LEAST (32ull << 20)
 #define TRIMMING_US       3000000u
 /* A change may wait this long in the leader before it is appended to the log. */
 #define WAIT_S 3u
-/* Before protocol version 5, the store may stop making a history point for each change once the history has grown too
- * much. The checks demand such points only until there have been PAUSES_MAX pauses between changes, or the history has
- * grown by SAVED_BYTES_MAX. */
-#define PAUSES_MAX      90u
-#define SAVED_BYTES_MAX (900u << 10)
-/* From protocol version 5 on, the leader rate-limits new history points with a leaky bucket for each file and
- * directory. A bucket's level is measured in the seconds that it needs to drain. One change adds at most CHANGE_COST_S,
- * and the bucket is full at PLACE_CAPACITY_S. */
+/* The leader rate-limits new history points with a leaky bucket for each file and directory. A bucket's level is
+ * measured in the seconds that it needs to drain. One change adds at most CHANGE_COST_S, and the bucket is full at
+ * PLACE_CAPACITY_S. */
 #define CHANGE_COST_S    160u
 #define PLACE_CAPACITY_S 8192u
 
@@ -106,9 +98,7 @@ static bool is_at_human_pace(const struct past_watch *w, const struct store_cmd 
 
 static bool may_be_rate_limited(const struct past_watch *w, const struct store_cmd *cmd)
 {
-	return watch_past_has_point_policy(w)
-	               ? w->paid_ns >= cmd->steady_ns + PLACE_CAPACITY_S / 2 * NS_PER_S
-	               : w->n_pauses >= PAUSES_MAX || w->saved_bytes >= SAVED_BYTES_MAX;
+	return w->paid_ns >= cmd->steady_ns + PLACE_CAPACITY_S / 2 * NS_PER_S;
 }
 
 void watch_points_note_cost(struct past_watch *w, const struct store_cmd *cmd)
@@ -122,8 +112,7 @@ static void check_change(struct past_watch *w, const struct store_cmd *cmd, enum
 	const raft_index index = w->n_entries - 1;
 	const struct past_point after = read_point_before(w, index + 1),
 	                        before = read_point_before(w, index);
-	const bool is_full = watch_loads_was_full(w, &w->status),
-	           has_lasted = w->last_change.index != 0 && cmd != NULL &&
+	const bool has_lasted = w->last_change.index != 0 && cmd != NULL &&
 	                        cmd->steady_ns > w->last_change.steady_ns + MINUTE_NS;
 
 	if (after.stamp.index != index || before.until_index != find_end(w, before.stamp.index))
@@ -131,16 +120,11 @@ static void check_change(struct past_watch *w, const struct store_cmd *cmd, enum
 		         ull(index));
 	if (after.kind == PAST_CHANGE && before.until_index != index)
 		sim_fail(w->sim, "entry %llu has a point after it, but none before it", ull(index));
-	if (is_full && after.kind == PAST_CHANGE)
-		sim_fail(w->sim, "entry %llu makes a point, although the history is far too large",
-		         ull(index));
-	if (has_lasted && before.until_index != index &&
-	    !(is_full && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	if (has_lasted && before.until_index != index)
 		sim_fail(w->sim,
 		         "entry %llu ends a tree that has lasted a minute, but has no point",
 		         ull(index));
 	if (is_at_human_pace(w, cmd) && after.kind != PAST_CHANGE &&
-	    !(is_full && EXCUSED(HISTORY_OF_OLD_PROTOCOL)) &&
 	    !((how == BY_PROGRAMS || may_be_rate_limited(w, cmd)) &&
 	      EXCUSED(HISTORY_SAMPLES_BUSY_FILES)))
 		sim_fail(w->sim, "entry %llu is a change at human pace, but has no point",
@@ -168,7 +152,6 @@ static void follow_changes(struct past_watch *w, const struct store_cmd *cmd)
 	if (newest.stamp.index != index)
 		return;
 	w->entries[index].is_in_history = true;
-	w->n_pauses += (uint64_t)newest.stamp.date_ns - w->last_change.date_ns > NS_PER_S / 4;
 	w->last_change.index = index;
 	w->last_change.date_ns = (uint64_t)newest.stamp.date_ns;
 	w->last_change.steady_ns = store_steady_ns(w->sim->newest);
@@ -265,26 +248,6 @@ static void check_dropped(const struct past_watch *w, size_t i)
 	         ull(old->p.index));
 }
 
-/* If the history is too large, allow the leader to drop its oldest points, as many as are needed to get below the
- * limit. Returns whether any point may be dropped. */
-static bool mark_excess(struct past_watch *w, bool only_samples)
-{
-	const uint64_t bytes_max = MIN(w->bytes_max, watch_past_disk_limit_bytes(w));
-	uint64_t bytes = 0;
-
-	for (size_t i = 0; i < w->n_points && w->status.bytes > bytes_max + bytes; i++) {
-		struct watched_point *p = &w->points[i];
-		const bool is_newest = i == w->n_points - 1;
-
-		if (p->p.has_name || (only_samples && (p->p.kind != PAST_SAMPLE || is_newest)) ||
-		    (is_newest && (bytes > 0 || p->p.bytes < NEWEST_BYTES)))
-			continue;
-		p->is_excess = true;
-		bytes += p->p.bytes;
-	}
-	return bytes > 0;
-}
-
 static bool add_contents(void *watch, const struct store_listed *image)
 {
 	struct past_watch *w = watch;
@@ -371,20 +334,12 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 		follow_names(w, cmd->op, res);
 	check_names(w);
 	follow_points(w);
-	w->saved_bytes += MAX(status.bytes, w->status.bytes) - w->status.bytes +
-	                  (status.n_points > w->status.n_points ? 512 : 0);
 	if (w->peak_bytes <= watch_past_disk_limit_bytes(w) &&
 	    status.bytes > watch_past_disk_limit_bytes(w))
 		sim_trace(w->sim, "the history exceeds its part of the disk");
 	w->peak_bytes = MAX(w->peak_bytes, status.bytes);
 	w->status = status;
-	if (status.is_dropping)
-		w->has_excess = false;
-	else if (watch_past_has_point_policy(w))
-		w->has_excess = mark_any_point(w);
-	else
-		w->has_excess = (mark_excess(w, true) || mark_excess(w, false)) &&
-		                watch_loads_is_too_large(w);
+	w->has_excess = !status.is_dropping && mark_any_point(w);
 }
 
 /* ---- the end of the simulation ---- */
@@ -392,8 +347,7 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 /* Whether the run must wait because the history is above its limit. The leader first gets time to trim it. */
 static bool awaits_trimming(struct past_watch *w)
 {
-	if (!watch_past_has_point_policy(w) ||
-	    count_droppable_bytes(w) <= MIN(w->bytes_max, watch_past_disk_limit_bytes(w)))
+	if (count_droppable_bytes(w) <= MIN(w->bytes_max, watch_past_disk_limit_bytes(w)))
 		return false;
 	if (w->trimmed_us == 0)
 		w->trimmed_us = w->sim->now_us + TRIMMING_US;

@@ -157,12 +157,6 @@ static void take_roster(struct sim *s, const struct fs_op *op, raft_index index)
 	*old = next;
 }
 
-/* Whether the cluster has had the protocol version since its start in which a learner gets the authority's key. */
-static bool has_early_keys(const struct sim *s)
-{
-	return s->plan.upgrade_us == 0 || s->plan.old_version >= FS_VERSION_1_1;
-}
-
 /* Check that every voter is on the roster of certificates. Otherwise the other nodes would refuse it, and might lack a
  * majority. */
 static void check_voters(struct sim *s)
@@ -181,8 +175,7 @@ static void check_voters(struct sim *s)
 			         h->at + 1);
 		if (!h->identity->was_voter && !(h->identity->was_standby && s->n_splits > 0) &&
 		    !cert_host_is_witness(h) &&
-		    !roster_may_know_key(roster_find_key(&all->roster, h->identity->key)) &&
-		    (has_early_keys(s) || !EXCUSED(OLD_VERSION_SENDS_KEY_LATE)))
+		    !roster_may_know_key(roster_find_key(&all->roster, h->identity->key)))
 			sim_fail(s,
 			         "node %u becomes a voter before it may have the authority's key",
 			         h->at + 1);
@@ -419,8 +412,7 @@ const char *watch_member_work(const struct cert_host *h)
 	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority))
 		return "is a voter without the key of the authority";
 	if (raft_conf_is_standby(&all->conf, v->id) &&
-	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority) &&
-	    !(store_version(v->store) < FS_VERSION_1_1 && EXCUSED(OLD_VERSION_SENDS_KEY_LATE)))
+	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority))
 		return "is a standby without the key of the authority";
 	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
 		if (!watch_is_listed(other) && is_still_connected(v, other))

@@ -7,7 +7,6 @@
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
 #include "../../src/model/object.h"
-#include "../../src/store/footprint.h"
 #include "loads.h"
 #include "node.h"
 #include "tree_copy.h"
@@ -37,7 +36,6 @@ struct sessions_watch {
 	struct past_session *by_id;
 	struct lock_set held;      /* by all open sessions */
 	struct buf locked, mapped; /* the inodes that were ever locked, or mapped under a lock */
-	bool lacks_keeper;
 };
 
 /* ---- sets of inodes and locks ---- */
@@ -197,11 +195,6 @@ bool watch_sessions_has_ended(const struct sim *s, uint64_t session)
 	const struct past_session *p = find_session(s, session);
 
 	return p != NULL && p->has_ended;
-}
-
-bool watch_sessions_lack_keeper(const struct sim *s)
-{
-	return s->sessions->lacks_keeper;
 }
 
 /* Returns the time in which KEEP_FILES_US pass on the slowest clock of a leader. */
@@ -369,18 +362,6 @@ static void note_rivals(struct sim *s)
 	}
 }
 
-static bool find_lock_without_keeper(const struct sim *s)
-{
-	const struct buf *locked = &s->sessions->locked;
-	struct store_staying_lock l;
-
-	for (size_t at = 0; at < locked->len; at += sizeof(uint64_t))
-		if (store_get_staying_lock(s->newest, get_le64(locked->data + at), &l) &&
-		    l.keeper == 0)
-			return true;
-	return false;
-}
-
 static bool may_move_locks(enum fs_op_kind kind)
 {
 	return kind == FS_OP_LOCK || kind == FS_OP_UNLOCK || kind == FS_OP_LOCK_CANCEL ||
@@ -416,7 +397,6 @@ void watch_sessions_applied(struct sim *s, const struct store_cmd *cmd, const st
 	if (!may_move_locks(cmd->op->kind) || s->sessions->locked.len == 0)
 		return;
 	note_rivals(s);
-	s->sessions->lacks_keeper = find_lock_without_keeper(s);
 }
 
 struct sessions_watch *watch_sessions_new(void)

@@ -25,8 +25,6 @@ enum lock_fate watch_sessions_fate(struct sim *s, const struct fs_lock *l);
 /* These two know only the sessions that have been suspended or ended. Any other number counts as open. */
 bool watch_sessions_is_open(const struct sim *s, uint64_t session);
 bool watch_sessions_has_ended(const struct sim *s, uint64_t session); /* without an heir */
-/* Whether a lock stays with an unknown mount, because it was released under protocol version 1. */
-bool watch_sessions_lack_keeper(const struct sim *s);
 /* For how long the cluster may keep the nameless files of a mount that is gone; 0: no mount is gone. */
 uint64_t watch_sessions_keep_files_us(const struct sim *s);
 /* Returns the last heir of `session`, or `session` itself if it has none. */

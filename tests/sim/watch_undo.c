@@ -583,16 +583,6 @@ static void check_after_vanishing(struct trial *t)
 	undo_copy_free(copy);
 }
 
-/* Whether `gap` is a tree that was removed before the command, and whose cleanup may count as the command's change. */
-static bool is_blamed_for_cleanup(const struct trial *t, const struct history_gap *gap)
-{
-	const struct copied_file *dir = find_at(t->w, gap->from, gap->key);
-
-	return dir != NULL && S_ISDIR(dir->attr.mode) &&
-	       tree_find_inode(&t->w->entries[t->first].tree, dir->attr.ino) == NULL &&
-	       watch_past_may_blame_cleanup(t->w, t->first);
-}
-
 /* Whether both the command and another one have changed the path of `gap`, whose history is off. Such entries may lie
  * outside of t->first to t->last, so is_alone() does not see them. */
 static bool is_shared_without_history(const struct trial *t, const struct history_gap *gap)
@@ -660,7 +650,7 @@ static void try_undo(struct past_watch *w, raft_index index)
 		         ull(t.last));
 	if (!is_done &&
 	    ((t.from != 0 && u.reason == UNDO_GAP && !t.overlaps && is_alone(&t) &&
-	      !is_blamed_for_cleanup(&t, &u.gap) && !is_shared_without_history(&t, &u.gap) &&
+	      !is_shared_without_history(&t, &u.gap) &&
 	      !(reuses_colliding_position(&t, &u.gap) && EXCUSED(COLLIDING_NAME_BLOCKS_UNDO))) ||
 	     !EXCUSED(UNDO_MAY_REFUSE)))
 		sim_fail(w->sim,
@@ -711,8 +701,7 @@ void watch_undo_applied(struct past_watch *w, const struct store_cmd *cmd)
 	if (w->sim->plan.editors != 0 && w->n_points == 1 && w->points[0].p.index == newest &&
 	    w->entries[newest].tree.n == 1)
 		undo_cases_try_late_point(w);
-	if (w->mode == PAST_OFF || (rng_below(&rng, EVERY_ENTRIES) != 0 && !drops) ||
-	    (!watch_past_has_point_policy(w) && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	if (w->mode == PAST_OFF || (rng_below(&rng, EVERY_ENTRIES) != 0 && !drops))
 		return;
 	if (!w->has_tried_case && w->mode == PAST_ON && w->sim->plan.editors != 0) {
 		w->has_tried_case = true;

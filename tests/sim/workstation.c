@@ -136,8 +136,7 @@ static void boot(struct workstation *w, uint64_t root)
 	}
 }
 
-/* Create the scripts' shared files. Start the mount once they exist, and the cluster has raised its protocol
- * version. */
+/* Create the scripts' shared files. Start the mount once they exist. */
 static void try_to_boot(struct workstation *w)
 {
 	const struct fs_op resolve = {FS_OP_RESOLVE, .path = FS_STR(SCRIPT_DIR)};
@@ -156,8 +155,7 @@ static void try_to_boot(struct workstation *w)
 			                    .err != 0)
 				propose_at_leaders(s, &put);
 		}
-	} else if (s->plan.first_version != 0 || store_version(s->newest) >= FS_VERSION_0_2 ||
-	           !EXCUSED(SCRIPTS_AWAIT_UPGRADE)) {
+	} else {
 		rfs_check(store_read(s->newest, &resolve, &dir, NULL) == 0 && dir.err == 0);
 		boot(w, dir.attr.ino);
 	}
