@@ -62,6 +62,7 @@ static const struct counter {
         COUNTER(versions_left_out, "versions left out", 200),
         COUNTER(versions_defended, "versions found beside a hog", 9000),
         COUNTER(moves, "moves of nodes", 200),
+        COUNTER(old_states, "starts from an old protocol version", 80),
         COUNTER(decisions, "decisions applied", 9000),
         COUNTER(voided, "void entries applied", 1000),
         COUNTER(spoiled, "spoiled stores", 10),

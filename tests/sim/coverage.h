@@ -18,7 +18,7 @@ struct sim_totals {
 	uint64_t rules, allowed, forbidden, events;
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
 	uint64_t versions_kept, versions_left_out, versions_defended;
-	uint64_t moves;
+	uint64_t moves, old_states;
 	uint64_t decisions, voided, spoiled, repairs;
 	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
 	uint64_t clones, recovered_clones, clones_accepted;

@@ -14,6 +14,9 @@ static const struct exception {
 	struct excuse *excuse;
 } exceptions[] = {
         {"anonymous", "certs rights_every_us", &excuse_RIGHTS_NEED_CERTIFICATES},
+        {"old_state", "certs witness standbys admin disaster transfers rollback fork forge recover clone",
+         &excuse_OLD_STATE_HAS_ONLY_FILES},
+        {"missing_founder", "change rot wipe spoil", &excuse_MAJORITY_KEEPS_DATA},
         {"transfers", "loads faults history slow_entries", &excuse_TRANSFERS_RUN_ALONE},
         {"disaster", "loads faults transfers slow_entries", &excuse_DISASTERS_RUN_ALONE},
         {"slow_entries", "faults admin errand_every_us raise", &excuse_SLOW_ENTRIES_RUN_ALONE},
@@ -37,6 +40,7 @@ static const struct need {
         {"lose_decision", "mounts"},
         {"lose_decision", "tentative"},
         {"full_witness", "witness"},
+        {"missing_founder", "old_state"},
 };
 
 /* ---- the same tables, indexed by field number (PLAN_FIELD) ---- */

@@ -2,11 +2,6 @@
 #include "kept.h"
 
 const struct kept_plan kept_plans[] = {
-        /* The history samples files that only programs write. */
-        {"samples", 1,
-         "plain,editors=2,founders=1,long_pause=700,run_us=20000000,upgrade_us=600000000,"
-         "old_version=4",
-         "samples"},
         /* A damaged node is repaired at a new address. */
         {"damaged_node_moves", 1,
          "plain,clients=2,witness=1,move_every_us=1000000,spoil=1,fault_every_us=300000",

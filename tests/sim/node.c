@@ -18,6 +18,7 @@
 #include "lines.h"
 #include "majority.h"
 #include "moves.h"
+#include "old_state.h"
 #include "pool.h"
 #include "programs.h"
 #include "rollbacks.h"
@@ -134,6 +135,7 @@ void node_end_turn(struct sim_node *v)
 		more = false; /* nothing can read the store now; wake_in_time() posts the next turn */
 	else
 		check_store(v);
+	old_state_check_rise(v);
 	watch_rollbacks_turn(v);
 	watch_ages_turn(v);
 	pool_check_turn(v);
@@ -186,7 +188,7 @@ void node_propose(struct sim_node *v, const struct fs_op *op)
 {
 	node_begin_turn(v);
 	if (!core_is_inactive(v->replica->core) && core_leads(v->replica->core) &&
-	    !replica_is_mid_entry(v->replica) && store_version(v->store) >= FS_VERSION_MIN)
+	    !replica_is_mid_entry(v->replica) && !core_has_old_protocol(v->replica->core))
 		changes_add_own(v->replica->changes, op);
 	node_end_turn(v);
 }

@@ -45,6 +45,7 @@ struct sim_seen {
 	/* `durable` before the last snapshot, until the node has begun the new log after that snapshot */
 	const struct watch_entry *before_snapshot;
 	uint64_t led_bytes;                /* uncommitted bytes after its last step as a leader */
+	uint64_t rise_by_us;               /* see old_state_check_rise(); 0: no deadline */
 	raft_index flushed;                /* index up to which the state machine is on disk */
 	/* the node has begun to install a snapshot since its last start; after a crash, its state
 	 * can also be that of the snapshot */

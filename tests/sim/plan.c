@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <xxhash.h>
+#include "../../src/store/older/versions.h"
 #include "editors.h"
 #include "witness.h"
 
@@ -20,7 +21,7 @@ static uint64_t draw_value(size_t field, uint64_t seed, bool is_chosen)
 	return rng_between(&r, range.least, range.most);
 }
 
-/* ---- the nodes without which a setting would mean nothing ---- */
+/* ---- the nodes and versions without which a setting would mean nothing ---- */
 
 static void fit_nodes(struct sim_plan *p)
 {
@@ -28,7 +29,7 @@ static void fit_nodes(struct sim_plan *p)
 
 	if (p->rollback + p->fork + p->forge + p->recover + p->clone + p->admin != 0 && p->untuned == 0) /* one node alone notices nothing */
 		p->founders = MAX(p->founders, 2);
-	if (p->witness + p->absence != 0)
+	if (p->witness + p->absence + p->missing_founder != 0)
 		p->founders = MAX(p->founders, SIM_WITNESS);
 	if (p->disaster != 0) /* for the other sites */
 		p->founders = MIN(p->founders + 1, SIM_NODES_MAX);
@@ -36,12 +37,22 @@ static void fit_nodes(struct sim_plan *p)
 	if (p->errand_every_us != 0 && p->fork + p->forge + p->recover != 0 &&
 	    p->untuned == 0) /* these wait until all nodes vote */
 		p->nodes = p->founders;
+	if (p->old_state != 0) /* for an empty node */
+		p->nodes = MAX(p->nodes, MIN(p->founders + 1, SIM_NODES_MAX));
 	if (p->standbys != 0) {
 		p->founders = MIN(p->founders, SIM_NODES_MAX - 1 - p->standbys);
 		p->nodes = p->founders + p->standbys;
 	}
 	if (p->clone != 0) /* it needs a place */
 		p->nodes = MIN(p->nodes, SIM_NODES_MAX - 1);
+}
+
+static void fit_old_state(struct sim_plan *p)
+{
+	if (p->old_state != 0 && p->old_state < FS_VERSION_0_2) /* no cluster has used version 2 */
+		p->old_state = FS_VERSION_FIRST;
+	if (p->old_state != 0 && p->history != SIM_HISTORY_NONE)
+		p->history = SIM_HISTORY_BY_ADMIN;
 }
 
 /* ---- sizes with which a short run reaches more; plans with `untuned` keep the others ---- */
@@ -112,6 +123,7 @@ static void avoid_sizes(struct sim_plan *p)
 static void fit_plan(struct sim_plan *p)
 {
 	fit_nodes(p);
+	fit_old_state(p);
 	if (p->untuned == 0) {
 		tune_mounts(p);
 		tune_history(p);
@@ -163,6 +175,7 @@ static int check_limits(const struct sim_plan *p, struct rfs_err *err)
 	} limits[] = {
 	        {PLAN_FIELD(founders), 1, SIM_NODES_MAX - (p->clone != 0)},
 	        {PLAN_FIELD(nodes), 1, SIM_NODES_MAX},
+	        {PLAN_FIELD(old_state), 0, FS_VERSION_MIN - 1},
 	        {PLAN_FIELD(clients), 0, SIM_CLIENTS_MAX},
 	        {PLAN_FIELD(mounts), 0, SIM_MOUNTS_MAX},
 	        {PLAN_FIELD(workstations), 0, SIM_WORKSTATIONS_MAX},

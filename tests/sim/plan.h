@@ -74,6 +74,8 @@ struct sim_plan {
 	uint64_t idle_disks;
 	uint64_t raise;         /* the cluster upgrades to a future protocol version */
 	uint64_t pinned;        /* the cluster stays at the protocol version of the last release */
+	/* The nodes start with data of this protocol version, and one of them never starts (old_state.h). */
+	uint64_t old_state, missing_founder;
 	uint64_t sorting; /* even small directories get a sorted index, built one name per step */
 	uint64_t name_hashes; /* names hash to only this many values, which forces collisions */
 

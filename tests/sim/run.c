@@ -14,6 +14,7 @@
 #include "lines.h"
 #include "majority.h"
 #include "moves.h"
+#include "old_state.h"
 #include "programs.h"
 #include "rollbacks.h"
 #include "secrets.h"
@@ -96,8 +97,10 @@ void sim_start_nodes(struct sim *s)
 	rollbacks_start(s);
 	clones_start(s);
 	sites_prepare(s);
+	old_state_write(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_start(&s->nodes[i]);
+	old_state_introduce_founders(s);
 }
 
 /* Whether the loads and faults wait until all founders have joined the node that `raftctl init` created. Most runs
@@ -111,8 +114,8 @@ static bool awaits_founders(const struct sim_plan *p)
 
 static void begin(struct sim *s)
 {
-	sim_start_nodes(s);
 	loads_prepare(s);
+	sim_start_nodes(s);
 	if (s->plan.admin + s->plan.disaster != 0 && s->plan.untuned == 0)
 		sim_run_until(s, ADMIN_FIRST_FAULT_US);
 	while (!certs_have_founders_joined(s) && awaits_founders(&s->plan)) {
@@ -158,7 +161,9 @@ static const char *find_work(const struct sim_node *v, const struct sim_node *fi
 		return "does not know all nodes as voters";
 	if (v->lost)
 		return "lost its disk and is not a member again";
-	work = moves_find_work(v);
+	work = old_state_find_work(v);
+	if (work == NULL)
+		work = moves_find_work(v);
 	if (work == NULL && !node_is_witness(v))
 		work = secret_find_work(v);
 	return work != NULL ? work : watch_rollbacks_find_work(v);
@@ -185,7 +190,7 @@ static const char *find_any_work(struct sim *s, unsigned *who)
 	if (s->is_forked && s->rollbacks != NULL && !s->rollbacks->is_judged)
 		return "is in a cluster that neither agrees nor reports its difference";
 	for (unsigned i = 0; work == NULL && i < s->plan.nodes; i++) {
-		if (certs_is_outside(&s->nodes[i]))
+		if (certs_is_outside(&s->nodes[i]) || old_state_is_missing(&s->nodes[i]))
 			continue;
 		first = first != NULL ? first : &s->nodes[i];
 		work = find_work(&s->nodes[i], first);

@@ -1,6 +1,7 @@
 /* The name of each setting of a run, and the probability and range of its random value. plan.h says what the settings
  * mean. */
 #include <string.h>
+#include "../../src/store/older/versions.h"
 #include "disaster.h"
 #include "editors.h"
 #include "plan.h"
@@ -30,6 +31,8 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         OPTION(idle_disks, 600, 1, 1),
         OPTION(raise, 300, 1, 1),
         OPTION(pinned, 19, 1, 1),
+        OPTION(old_state, 16, FS_VERSION_FIRST, FS_VERSION_MIN - 1),
+        OPTION(missing_founder, 10, 1, 1),
         OPTION(sorting, 100, 1, 1),
         OPTION(name_hashes, 80, 2, 2),
 

@@ -10,6 +10,7 @@
  *   host.h         a machine that runs the real client, and its connections
  *   certs.h        a cluster that manages its certificates
  *   witness.h      a voter without data
+ *   old_state.h    the data of a cluster that has stopped at an old protocol version
  *   loads.h        what the clients do, and a list of the loads
  *
  *   faults.c       faults of nodes, disks and network

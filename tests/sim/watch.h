@@ -92,6 +92,8 @@ void watch_recovered(struct sim_node *v, struct store *store, struct wal *wal);
 /* Names the side of the node: an index at the start of its epoch, or 0 for the first one. */
 raft_index watch_epoch_of(const struct sim_node *v);
 void watch_append(struct sim_node *v, const struct raft_entry *e);
+/* Add an entry that was written before the run (old_state.h). The entry `before` must be known. */
+struct watch_entry *watch_add_old_entry(struct sim *s, const struct raft_entry *e, struct raft_pos before, bool is_committed);
 /* Remember that the node's disk has written the log up to `pos`. */
 void watch_written(struct sim_node *v, struct raft_pos pos);
 void watch_step(struct sim_node *v, const struct raft_status *st);

@@ -3,6 +3,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/crc.h"
 #include "../../src/base/mem.h"
+#include "old_state.h"
 #include "rollbacks.h"
 #include "secrets.h"
 #include "availability.h"
@@ -70,25 +71,33 @@ static void check_change(struct sim_node *v, const struct watch_entry *e)
 		         v->at + 1, ull(e->pos.index), ull(st.term));
 }
 
+static struct watch_entry *add_entry(struct sim *s, const struct raft_entry *e, const struct watch_entry *before)
+{
+	struct sim_watch *w = s->watch;
+	struct watch_entry *k = mem_zalloc(sizeof(*k));
+
+	*k = (struct watch_entry){.pos = e->pos, .before = before, .root = before->root, .crc = crc32c(0, e->data, e->len)};
+	k->appended_us = sim_true_us(s);
+	k->may_lack_room = disk_may_seem_full(s);
+	k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
+	watch_files_appended(e, k);
+	if (k->expired_session != 0)
+		availability_check_expiry(s, k->expired_session);
+	if (e->len > w->entry_bytes_max)
+		w->entry_bytes_max = e->len;
+	HASH_ADD(hh, w->entries, pos, sizeof(k->pos), k);
+	return k;
+}
+
 void watch_append(struct sim_node *v, const struct raft_entry *e)
 {
-	struct sim_watch *w = v->sim->watch;
 	const struct watch_entry *before = watch_entry_at(v, e->pos.index - 1);
 	uint32_t crc = crc32c(0, e->data, e->len);
-	struct watch_entry *k = find(w, e->pos.index, e->pos.term);
+	struct watch_entry *k = find(v->sim->watch, e->pos.index, e->pos.term);
 
 	if (k == NULL) {
-		k = mem_zalloc(sizeof(*k));
-		*k = (struct watch_entry){.pos = e->pos, .before = before, .root = before->root, .crc = crc};
-		k->appended_us = sim_true_us(v->sim);
-		k->may_lack_room = disk_may_seem_full(v->sim);
-		k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
-		watch_files_appended(e, k);
-		if (k->expired_session != 0)
-			availability_check_expiry(v->sim, k->expired_session);
-		if (e->len > w->entry_bytes_max)
-			w->entry_bytes_max = e->len;
-		HASH_ADD(hh, w->entries, pos, sizeof(k->pos), k);
+		old_state_check_append(v, e);
+		k = add_entry(v->sim, e, before);
 	}
 	if (k->before != before || (k->crc != crc && !node_is_witness(v)))
 		sim_fail(v->sim,
@@ -236,25 +245,40 @@ static bool has_copy(const void *ctx, raft_id id)
 	return watch_is_durable(v, c->of);
 }
 
-/* Node `v` is the first one that commits entry `e`. Check that a quorum has the entry on disk. The
- * quorum is that of the configuration from before this step, because the node has used that one. */
-static void commit(struct sim_node *v, struct watch_entry *e, raft_term term)
+static void note_committed(struct sim *s, struct watch_entry *e, raft_term term)
 {
-	struct sim_watch *w = v->sim->watch;
-	const struct copies copies = {v->sim, e, term};
+	struct sim_watch *w = s->watch;
 
-	if (!watch_quorum(&v->conf_before, has_copy, &copies))
-		sim_fail(v->sim, "node %u commits entry %llu, which no quorum has on disk",
-		         v->at + 1, ull(e->pos.index));
 	e->root->last_committed = e;
 	e->committed_in = term;
-	v->sim->totals.committed++;
+	s->totals.committed++;
 	if (e->root->pos.index != 0)
 		return;
 	w->committed = mem_grow(w->committed, &w->cap_committed, e->pos.index + 1,
 	                        sizeof(struct watch_entry *));
 	w->committed[e->pos.index] = e;
 	w->n_committed = e->pos.index;
+}
+
+struct watch_entry *watch_add_old_entry(struct sim *s, const struct raft_entry *e, struct raft_pos before, bool is_committed)
+{
+	struct watch_entry *k = add_entry(s, e, find(s->watch, before.index, before.term));
+
+	if (is_committed)
+		note_committed(s, k, e->pos.term);
+	return k;
+}
+
+/* Node `v` is the first one that commits entry `e`. Check that a quorum has the entry on disk. The
+ * quorum is that of the configuration from before this step, because the node has used that one. */
+static void commit(struct sim_node *v, struct watch_entry *e, raft_term term)
+{
+	const struct copies copies = {v->sim, e, term};
+
+	if (!watch_quorum(&v->conf_before, has_copy, &copies))
+		sim_fail(v->sim, "node %u commits entry %llu, which no quorum has on disk",
+		         v->at + 1, ull(e->pos.index));
+	note_committed(v->sim, e, term);
 }
 
 static void check_commit(struct sim_node *v, const struct raft_status *st)

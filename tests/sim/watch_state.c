@@ -4,6 +4,7 @@
 #include "certs.h"
 #include "programs.h"
 #include "excuses.h"
+#include "old_state.h"
 #include "pool.h"
 #include "watch.h"
 #include "witness.h"
@@ -156,7 +157,7 @@ void watch_verify_store(const struct sim_node *v)
 void watch_end(struct sim *s)
 {
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
-		if (certs_is_outside(&s->nodes[i]))
+		if (certs_is_outside(&s->nodes[i]) || old_state_is_missing(&s->nodes[i]))
 			continue;
 		check_state(&s->nodes[i]);
 		watch_verify_store(&s->nodes[i]);
