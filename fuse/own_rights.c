@@ -1,8 +1,8 @@
-/* Fetches the access rules with ACCESS_GET if the cluster supports that operation, and decodes the reply. */
+/* Fetches the access rules with ACCESS_GET, and decodes the reply. */
 #include "own_rights.h"
 
 #include <stdlib.h>
-#include "../src/model/features.h"
+#include "../src/base/check.h"
 #include "../src/roster/callers.h"
 #include "../src/tls/host_files.h"
 #include "../src/tls/managed.h"
@@ -22,15 +22,10 @@ bool rights_allow_reading_in(const struct own_rights *rights, struct fs_str path
 		return false;
 	/* Every client has ACCESS_PASS on the root, even one that may read nothing. So the check above is not enough:
 	 * the client must also be allowed to read at least one directory. */
-	for (size_t i = 0; t != NULL && i < t->n_dirs; i++)
+	for (size_t i = 0; i < t->n_dirs; i++)
 		if (access_level_of_dir(rights->view, &t->dirs[i]) >= ACCESS_READ)
 			return true;
-	return t == NULL;
-}
-
-static bool has_table_to_get(const struct client *c)
-{
-	return rights_can_limit(c) && client_protocol_version(c) >= FEATURE_RIGHTS;
+	return false;
 }
 
 static void on_rights_table(void *ctx, const struct fs_result *res)
@@ -49,27 +44,13 @@ static void on_rights_table(void *ctx, const struct fs_result *res)
 	access_free(t);
 }
 
-/* Handle the reply to a STATFS, which was only sent to learn the cluster's protocol version. */
-static void on_version_known(void *ctx, const struct fs_result *res)
-{
-	struct rights_query *q = ctx;
-	struct own_rights rights = {.index = res->index};
-
-	q->req = NULL;
-	if (res->err == 0 && has_table_to_get(q->client))
-		rights_query_start(q);
-	else
-		q->done(q->ctx, res->err == 0 ? &rights : NULL);
-}
-
 void rights_query_start(struct rights_query *q)
 {
-	const bool gets_table = has_table_to_get(q->client);
-	const struct fs_op op = {.kind = gets_table ? FS_OP_ACCESS_GET : FS_OP_STATFS};
+	const struct fs_op op = {.kind = FS_OP_ACCESS_GET};
 
+	rfs_check(rights_can_limit(q->client));
 	rights_query_cancel(q);
-	q->req = client_submit(q->client, &op, q->timeout_ms,
-	                       gets_table ? on_rights_table : on_version_known, q);
+	q->req = client_submit(q->client, &op, q->timeout_ms, on_rights_table, q);
 }
 
 void rights_query_cancel(struct rights_query *q)

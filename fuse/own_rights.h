@@ -6,8 +6,7 @@
 #include "../src/model/access_view.h"
 
 struct own_rights {
-	/* The cluster's access rules, and what they allow this client. Both are NULL if no rule can limit the client,
-	 * because of its role or because the cluster is too old to have rules. */
+	/* The cluster's access rules, and what they allow this client. */
 	const struct access_table *table;
 	const struct access_view *view;
 	uint64_t index; /* the log index at which the rules were read */
@@ -32,7 +31,8 @@ struct rights_query {
  * node. */
 bool rights_can_limit(const struct client *c);
 
-/* Start the query, or start it again. Borrows `q` until `done` or rights_query_cancel(). */
+/* Start the query, or start it again. Only for a client that rights_can_limit(). Borrows `q` until `done` or
+ * rights_query_cancel(). */
 void rights_query_start(struct rights_query *q);
 /* End the query, if it is running, without calling `done`. */
 void rights_query_cancel(struct rights_query *q);

@@ -77,8 +77,7 @@ static void end_without_content(struct fetch *f)
 static void request_entries(struct fetch *f, uint64_t after)
 {
 	uint64_t bytes_max = f->inode->has_patch ? GROUP_READ_BYTES : FS_READ_BYTES_MAX;
-	const bool with_table =
-	        f->ino == FS_ROOT_INO && client_protocol_version(f->client) >= FS_VERSION_0_2;
+	const bool with_table = f->ino == FS_ROOT_INO;
 
 	send_read(f, (struct fs_op){FS_OP_READDIR, with_table ? FS_F_EACH : 0,
 	                            .list = {after, bytes_max}});

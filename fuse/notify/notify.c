@@ -271,14 +271,13 @@ static void postpone_close(struct notify *n, const struct change *ch)
 		drop_change(n, n->mount->notify_counts.last_index);
 }
 
-/* Nodes of raftfs 0.2.0 keep no reports, and refuse the question. Then all files count as closed. */
 static void on_answer(void *ctx, const struct fs_result *res)
 {
 	struct notify *n = ctx;
 	const struct closes_now now = {mount_now_ms(n->mount), n->mount->notify_counts.last_index};
 
 	n->question = NULL;
-	if (res->err == 0 || res->err == -EINVAL)
+	if (res->err == 0)
 		closes_take_answer(&n->closes, reader_of(res->data, res->data_len), now,
 		                   enqueue_close, n);
 	if (!n->is_within_entry)
@@ -298,10 +297,8 @@ static void on_question_timer(uv_timer_t *t)
 	op.linger.inos_len = (uint32_t)question.len;
 	if (n_files == 0)
 		schedule_question(n);
-	else if (client_protocol_version(client) >= fs_op_version(&op))
-		n->question = client_submit(client, &op, QUESTION_TIMEOUT_MS, on_answer, n);
 	else
-		on_answer(n, &(struct fs_result){.err = -EINVAL});
+		n->question = client_submit(client, &op, QUESTION_TIMEOUT_MS, on_answer, n);
 	buf_free(&question);
 }
 

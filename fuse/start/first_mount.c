@@ -16,7 +16,6 @@
 #include "../../src/base/log.h"
 #include "../../src/base/text.h"
 #include "../../src/model/etcd.h"
-#include "../../src/model/features.h"
 
 /* At startup, raftfs waits at most this long to learn what the access rules allow this host to do. */
 #define RIGHTS_QUERY_MS 1000u
@@ -177,8 +176,7 @@ static void on_point_result(void *ctx, const struct fs_result *res)
 	struct program *p = ctx;
 	struct rfs_err why = {0};
 	struct past_point found;
-	const int rc =
-	        past_choice_take(&p->when, client_protocol_version(p->client), res, &found, &why);
+	const int rc = past_choice_take(&p->when, res, &found, &why);
 
 	p->request = NULL;
 	if (rc == 0 && when_is_ahead(&p->when, &found))
@@ -199,22 +197,6 @@ static void on_point_result(void *ctx, const struct fs_result *res)
 		use_point(p, found.stamp.index);
 }
 
-/* Handle the reply to a STATFS, which was only sent to learn the cluster's protocol version. */
-static void on_first_reply(void *ctx, const struct fs_result *res)
-{
-	struct program *p = ctx;
-	struct rfs_err why = {0};
-	int rc = res->err;
-
-	p->request = NULL;
-	if (rc == 0)
-		rc = past_choice_check_version(client_protocol_version(p->client), &why);
-	if (rc == 0)
-		send_request(p, when_find_op(&p->when), on_point_result);
-	else
-		report_no_point(p, rc, &why);
-}
-
 /* ---- the mount ---- */
 
 /* Find the directory to mount: the cluster's root, or the directory of -o subdir=. This happens before mounting,
@@ -226,7 +208,7 @@ static void start_root_lookup(struct program *p)
 	const struct fs_op op = {.kind = FS_OP_RESOLVE, .path = fs_str_of(key), .at = p->at};
 
 	if (p->options.at != NULL && p->at == 0)
-		send_request(p, (struct fs_op){.kind = FS_OP_STATFS}, on_first_reply);
+		send_request(p, when_find_op(&p->when), on_point_result);
 	else
 		send_request(p, op, on_root_found);
 }
@@ -284,11 +266,14 @@ static void on_rights_at_start(void *ctx, const struct own_rights *rights)
 	program_become_ready(p);
 }
 
-/* Ask the cluster what the host's certificate may read. The check is skipped if no node has reported its protocol
- * version yet, so that a host that is cut off starts without waiting. */
+/* Ask the cluster what the host's certificate may read. The check is skipped if no leader has responded yet, so that a
+ * host that is cut off starts without waiting. */
 static void check_rights_at_start(struct program *p)
 {
-	if (!rights_can_limit(p->client) || client_protocol_version(p->client) < FEATURE_RIGHTS) {
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	if (!rights_can_limit(p->client) || info.leader_seen_ms == UINT64_MAX) {
 		program_become_ready(p);
 		return;
 	}

@@ -1,5 +1,5 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
- * All are empty, except client_set_uid(), client_set_source(), client_protocol_version(),
+ * All are empty, except client_set_uid(), client_set_source(),
  * client_get_opts(), client_outage_ms() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
@@ -244,14 +244,6 @@ void client_hold_confirmations(struct client *c, bool hold)
 {
 	(void)c;
 	(void)hold;
-}
-
-static uint32_t protocol_version = FS_VERSION_MAX;
-
-uint32_t client_protocol_version(const struct client *c)
-{
-	(void)c;
-	return protocol_version;
 }
 
 const struct client_opts *client_get_opts(const struct client *c)

@@ -14,7 +14,6 @@
 #include "../../fuse/core/locks/truncation.h"
 #include "../../fuse/core/open_files/writing.h"
 #include "../../src/base/mem.h"
-#include "../../src/model/features.h"
 #include "../../src/model/writers.h"
 
 #define INO  12u
@@ -93,8 +92,7 @@ static void expect_sent(size_t i, enum fs_op_kind kind, uint32_t flags)
 {
 	ck_assert_uint_lt(i, n_sent);
 	ck_assert_str_eq(fs_op_name(sent[i].op.kind), fs_op_name(kind));
-	if (protocol_version >= FEATURE_NAMED_CHANGES)
-		flags |= fs_op_row(kind)->flags & FS_F_NAMED;
+	flags |= fs_op_row(kind)->flags & FS_F_NAMED;
 	ck_assert_uint_eq(sent[i].op.flags, flags);
 }
 
@@ -165,7 +163,6 @@ static void setup(void)
 	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .shell = &test_shell};
 	n_sent = 0;
 	answered_version = 8;
-	protocol_version = FS_VERSION_MAX;
 }
 
 static void teardown(void)
@@ -379,19 +376,6 @@ START_TEST(test_a_lost_lock_of_a_truncation_does_not_fail_the_write_of_another_f
 }
 END_TEST
 
-START_TEST(test_protocol_version_1_gets_a_plain_truncation_before_a_copy)
-{
-	struct file *f = open_truncating();
-
-	protocol_version = 1;
-	start(f, 0, &(struct fs_op){.kind = FS_OP_COPY, .ino = INO, .range.from_ino = 3}, false);
-	expect_sent(0, FS_OP_SETATTR, 0);
-	ck_assert(sent[0].op.attr.valid == FS_SET_SIZE && sent[0].op.attr.size == 0);
-	answer(0, 0);
-	expect_sent(1, FS_OP_COPY, 0);
-}
-END_TEST
-
 START_TEST(test_releasing_a_file_without_close_sends_its_truncation)
 {
 	file_release(&m, open_truncating());
@@ -602,7 +586,6 @@ int main(void)
 	tcase_add_test(t, test_requests_that_wait_for_a_truncation_fail_with_it);
 	tcase_add_test(t, test_nothing_but_a_change_sends_a_truncation_that_has_failed);
 	tcase_add_test(t, test_a_lost_lock_of_a_truncation_does_not_fail_the_write_of_another_file);
-	tcase_add_test(t, test_protocol_version_1_gets_a_plain_truncation_before_a_copy);
 	tcase_add_test(t, test_releasing_a_file_without_close_sends_its_truncation);
 	tcase_add_test(t, test_a_file_can_be_released_during_its_truncation);
 	tcase_add_test(t, test_only_the_process_that_truncates_sees_the_size_it_made);

@@ -11,7 +11,6 @@
 #include "../requests/request.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/model/object.h"
-#include "../../../src/model/features.h"
 
 #define CHECK_MS_MIN 1u
 /* The mount delays another host's change by at most this long while it removes the file's pages from the kernel.
@@ -107,7 +106,7 @@ static void start_check(struct mount *m, struct pages *p, uint64_t now)
 	        .kind = REQUEST_QUIET,
 	        .op = {.kind = FS_OP_GETATTR,
 	               .ino = p->inode->ino,
-	               .flags = p->was_read ? pages_read_flags(m) : 0},
+	               .flags = p->was_read ? FS_F_LEASED : 0},
 	        .done = check_done,
 	        .handles_errors = true,
 	        .ino = p->inode->ino,
@@ -157,8 +156,7 @@ static void on_probe_result(void *ctx, const struct fs_result *res)
  * needed. */
 static uint64_t probe_if_due(struct mount *m, uint64_t now)
 {
-	const struct fs_op op = {
-	        .kind = FS_OP_GETATTR, .ino = FS_ROOT_INO, .flags = pages_read_flags(m)};
+	const struct fs_op op = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO, .flags = FS_F_LEASED};
 
 	if (m->pages.all_revoked_ms == 0 || m->pages.probe != NULL)
 		return UINT64_MAX;
@@ -240,11 +238,6 @@ bool pages_try_growing(struct mount *m, struct inode *i, const struct fs_attr *a
 		return false;
 	tell_checked_size(m, p, attr->size);
 	return true;
-}
-
-uint32_t pages_read_flags(const struct mount *m)
-{
-	return client_protocol_version(m->client) >= FEATURE_SHARED_PAGES ? FS_F_LEASED : 0;
 }
 
 bool pages_expect_change(struct mount *m, const struct inode *i)

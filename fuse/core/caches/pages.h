@@ -35,9 +35,6 @@ void pages_tell_size(struct mount *m, struct inode *i, uint64_t size);
  * Returns false, and sends nothing, while the kernel still has outdated pages of the file. The last page is padded with
  * zeros, and a larger size would expose these zeros as data. */
 bool pages_try_growing(struct mount *m, struct inode *i, const struct fs_attr *attr);
-/* Returns the flags for a READ that fills the kernel's page cache. That is FS_F_LEASED, unless the cluster is too old
- * for it. The flag asks for a cache lease on the file even if other hosts have changed it lately. */
-uint32_t pages_read_flags(const struct mount *m);
 /* Whether the leader has just revoked this mount's cache lease for the inode, so that a change is about to follow.
  * Pages that were just read would be outdated immediately, so the caller should read them again. */
 bool pages_expect_change(struct mount *m, const struct inode *i);

@@ -12,7 +12,6 @@
 #include "../../../src/base/log.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/base/text.h"
-#include "../../../src/model/features.h"
 
 /* The most groups that fit into one WRITE. A group is a mask byte and the FS_GROUP_BYTES of data that it covers. */
 #define GROUPS_MAX (FS_WRITE_BYTES_MAX / FS_GROUP_SIZE)
@@ -188,7 +187,7 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 
 	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
 	a.handles_errors = true;
-	if (p == NULL || client_protocol_version(m->client) < FEATURE_SHARED_PAGES) {
+	if (p == NULL) {
 		a.done = whole_done;
 		request_start(mount_of(req), req, &a);
 		return;

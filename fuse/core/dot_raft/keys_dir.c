@@ -28,13 +28,6 @@ void keys_dir_find_table(struct mount *m, fuse_req_t req, const struct request_a
 		request_start(m, req, &lookup);
 }
 
-/* Nodes of earlier releases have no hidden directory for .raft/keys. They answer the lookup with -EINVAL, because the
- * directory's name contains a slash. */
-bool keys_dir_is_empty(const struct fs_result *res)
-{
-	return res->err == -ENOENT || res->err == -EINVAL;
-}
-
 bool keys_dir_shows(const struct mount *m, struct fs_str name)
 {
 	char key[FS_NAME_BYTES_MAX];
@@ -54,8 +47,7 @@ static void table_found_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0)
 		request_start(r->mount, request_take(r), &a);
 	else
-		request_reply_code(r,
-		                   keys_dir_is_empty(res) ? ENOENT : reply_errno(res->err, false));
+		request_reply_code(r, reply_errno(res->err, false));
 }
 
 void keys_dir_lookup(struct mount *m, fuse_req_t req, const char *name)

@@ -16,10 +16,8 @@
 
 /* Look up the hidden directory in which the cluster stores the files of .raft/keys. The request uses the arguments `a`,
  * except for a->op. a->done is called with the result, even if the lookup fails. If the user of `req` may not enter
- * .raft/keys, this function only replies with EACCES. */
+ * .raft/keys, this function only replies with EACCES. The result is -ENOENT if the cluster stores no such keys. */
 void keys_dir_find_table(struct mount *m, fuse_req_t req, const struct request_args *a);
-/* Whether the result of keys_dir_find_table() means that the cluster stores no such keys, so .raft/keys is empty. */
-bool keys_dir_is_empty(const struct fs_result *res);
 /* Whether .raft/keys shows the file `name`. With -o subdir=, it shows only the keys below that directory. */
 bool keys_dir_shows(const struct mount *m, struct fs_str name);
 

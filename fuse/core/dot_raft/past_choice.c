@@ -5,7 +5,6 @@
 #include <time.h>
 #include "../../../src/base/log.h"
 #include "../../../src/base/time_zone.h"
-#include "../../../src/model/features.h"
 
 int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct rfs_err *err)
 {
@@ -18,18 +17,8 @@ int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct
 	                   "2h-ago or 2026-12-24T18:00");
 }
 
-int past_choice_check_version(uint32_t version, struct rfs_err *err)
-{
-	if (version >= FEATURE_HISTORY)
-		return 0;
-	return rfs_err_set(err, -EOPNOTSUPP,
-	                   "the cluster has protocol version %u, which has no history; upgrade all "
-	                   "nodes, remove protocol_version_max, and then run 'raftctl history on'",
-	                   version);
-}
-
-int past_choice_take(const struct when *w, uint32_t version, const struct fs_result *res,
-                     struct past_point *found, struct rfs_err *err)
+int past_choice_take(const struct when *w, const struct fs_result *res, struct past_point *found,
+                     struct rfs_err *err)
 {
 	struct reader rd = reader_of(res->data, res->data_len);
 
@@ -42,13 +31,7 @@ int past_choice_take(const struct when *w, uint32_t version, const struct fs_res
 		return res->err;
 	if (!past_point_next(&rd, found) || found->stamp.index == 0)
 		return RFS_EPROTO;
-	if (version >= FEATURE_EXACT_TIMES)
-		return exact_needs_search(w, found);
-	if (when_is_exact(w, found))
-		return 0;
-	return rfs_err_set(err, RFS_ENOTKEPT,
-	                   "the tree at this index was not kept; the nearest earlier point is %llu",
-	                   ull(found->stamp.index));
+	return exact_needs_search(w, found);
 }
 
 void past_choice_explain(const struct fs_result *list, struct rfs_err *err)

@@ -11,21 +11,16 @@
  * these. */
 int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct rfs_err *err);
 
-/* Returns 0 if a cluster with this protocol version can have a history, and otherwise -EOPNOTSUPP. */
-int past_choice_check_version(uint32_t version, struct rfs_err *err);
-
-/* Decode `res`, the cluster's answer to when_find_op(), into *found. `version` is the cluster's protocol version. The
- * result is one of these:
+/* Decode `res`, the cluster's answer to when_find_op(), into *found. The result is one of these:
  *
  *   0              *found is the wanted history point.
  *   1              The caller must continue with a search (model/exact.h).
  *   -ENOENT        The snapshot or the log index does not exist.
- *   RFS_ENOTKEPT   The history has not kept the files as they were at this index.
  *
  * RFS_EPROTO and any other error in `res` are returned without a message in `err`. If res->err is RFS_ENOTKEPT, the
  * caller gets the message by sending FS_OP_PAST_LIST, and passing the result to past_choice_explain(). */
-int past_choice_take(const struct when *w, uint32_t version, const struct fs_result *res,
-                     struct past_point *found, struct rfs_err *err);
+int past_choice_take(const struct when *w, const struct fs_result *res, struct past_point *found,
+                     struct rfs_err *err);
 
 /* Write into `err` why the history does not reach back to the wanted time. `list` is the result of FS_OP_PAST_LIST. */
 void past_choice_explain(const struct fs_result *list, struct rfs_err *err);

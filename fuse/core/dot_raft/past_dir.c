@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include "../../../src/model/features.h"
 #include "../caches/entries.h"
 #include "../requests/failures.h"
 #include "../open_files/handle.h"
@@ -66,34 +65,6 @@ static void continue_with(struct request *r, struct fs_op op, request_done done)
 	next.done = done;
 	next.name = fs_str_of(r->name);
 	request_start(r->mount, request_take(r), &next);
-}
-
-/* Returns the first operation to send for `op`, which needs a cluster with a history. That is `op` itself if the
- * cluster's protocol version is known to be high enough. Otherwise it is a STATFS, whose reply has the current
- * version. */
-static struct fs_op first_op(const struct mount *m, struct fs_op op)
-{
-	return client_protocol_version(m->client) >= FEATURE_HISTORY
-	               ? op
-	               : (struct fs_op){.kind = FS_OP_STATFS};
-}
-
-/* Handle the answer to the STATFS with which first_op() has asked for the cluster's protocol version. If the cluster is
- * too old, fail the system call. Otherwise send `op`. Returns false, and does nothing, if `r` is not that STATFS. */
-static bool continue_after_version(struct request *r, const struct fs_result *res, struct fs_op op)
-{
-	struct rfs_err why = {0};
-	int rc = res->err;
-
-	if (r->args.op.kind != FS_OP_STATFS)
-		return false;
-	if (rc == 0)
-		rc = past_choice_check_version(client_protocol_version(r->mount->client), &why);
-	if (rc == 0)
-		continue_with(r, op, r->args.done);
-	else
-		refuse_call(r, rc, &why);
-	return true;
 }
 
 /* ---- lookups ---- */
@@ -167,9 +138,7 @@ static void point_found_done(struct request *r, const struct fs_result *res)
 	int rc;
 
 	rfs_check(when_parse(fs_str_of(r->name), (int64_t)r->args.offset, &w));
-	if (continue_after_version(r, res, when_find_op(&w)))
-		return;
-	rc = past_choice_take(&w, client_protocol_version(r->mount->client), res, &found, &why);
+	rc = past_choice_take(&w, res, &found, &why);
 	if (res->err == RFS_ENOTKEPT) {
 		continue_with(r, (struct fs_op){.kind = FS_OP_PAST_LIST}, too_old_done);
 	} else if (rc < 0) {
@@ -216,7 +185,7 @@ void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
 		virtual_reply_entry(m, req, PAST_DIR | walked);
 	} else {
 		if (when_parse(a.name, (int64_t)a.offset, &w)) {
-			a.op = first_op(m, when_find_op(&w));
+			a.op = when_find_op(&w);
 			a.done = point_found_done;
 		}
 		request_start(m, req, &a);
@@ -245,15 +214,12 @@ static void add_point(const struct mount *m, struct buf *entries, const struct p
  * next change may drop that point. args.offset is the directory offset for the next entry. */
 static void points_listed_done(struct request *r, const struct fs_result *res)
 {
-	const struct fs_op names = {.kind = FS_OP_PAST_LIST, .flags = FS_F_NAMES},
-	                   points = {.kind = FS_OP_PAST_LIST, .past = {.count = PAST_DIR_POINTS}};
+	const struct fs_op points = {.kind = FS_OP_PAST_LIST, .past = {.count = PAST_DIR_POINTS}};
 	const bool has_names = r->args.op.flags == FS_F_NAMES;
 	struct reader rd = reader_of(res->data, res->data_len);
 	struct past_status status;
 	struct past_point p;
 
-	if (continue_after_version(r, res, names))
-		return;
 	if (res->err != 0 || !past_status_next(&rd, &status)) {
 		request_reply_code(r, res->err != 0 ? reply_errno(res->err, false) : EIO);
 		return;
@@ -275,7 +241,7 @@ static void points_listed_done(struct request *r, const struct fs_result *res)
 void past_dir_readdir(struct mount *m, fuse_req_t req, struct file *dir, size_t size, off_t off)
 {
 	const struct request_args a = {
-	        .op = first_op(m, (struct fs_op){.kind = FS_OP_PAST_LIST, .flags = FS_F_NAMES}),
+	        .op = {.kind = FS_OP_PAST_LIST, .flags = FS_F_NAMES},
 	        .done = points_listed_done,
 	        .handles_errors = true,
 	        .file = dir,

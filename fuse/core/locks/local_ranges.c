@@ -2,7 +2,6 @@
 #include "local_ranges.h"
 
 #include "locks.h"
-#include "../../../src/model/features.h"
 
 bool local_ranges_owner_is_new(const struct request *r)
 {
@@ -21,8 +20,7 @@ void local_ranges_ask_for_right(const struct request *r, struct fs_op *op)
 {
 	const struct held_lock *l;
 
-	if (op->kind != FS_OP_UNLOCK || !lock_op_is_of_bytes(op) || r->inode == NULL ||
-	    client_protocol_version(r->mount->client) < FEATURE_KEPT_RANGES)
+	if (op->kind != FS_OP_UNLOCK || !lock_op_is_of_bytes(op) || r->inode == NULL)
 		return;
 	l = held_lock_find(r->inode, op->lock_owner, true);
 	if (l != NULL && l->ranges.len == 0)

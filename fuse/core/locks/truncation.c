@@ -17,11 +17,6 @@ static void drop_if_overtaken(struct file *f)
 		f->truncation.state = TRUNCATION_NONE;
 }
 
-static bool has_new_operations(const struct mount *m)
-{
-	return client_protocol_version(m->client) >= FS_VERSION_0_2;
-}
-
 void truncation_begin(const struct mount *m, struct file *f, const struct fs_attr *attr)
 {
 	rfs_check((f->flags & O_TRUNC) != 0 && f->truncation.state == TRUNCATION_NONE);
@@ -40,8 +35,7 @@ static bool can_carry(const struct request *r, const struct fs_op *op)
 {
 	if (op->kind == FS_OP_WRITE)
 		return r->args.kind != REQUEST_WRITE_BACK;
-	return fs_op_changes_contents(op) && has_new_operations(r->mount) &&
-	       (op->kind != FS_OP_COPY || op->range.from_ino != op->ino);
+	return fs_op_changes_contents(op) && (op->kind != FS_OP_COPY || op->range.from_ino != op->ino);
 }
 
 static struct file *find_opened_by(const struct inode *i, pid_t tid)
@@ -107,22 +101,18 @@ bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **sen
 	return *send_first != NULL;
 }
 
-struct fs_op truncation_op(const struct mount *m, const struct file *f)
+struct fs_op truncation_op(const struct file *f)
 {
 	const struct truncation *t = &f->truncation;
-	struct fs_op op = {.kind = FS_OP_SETATTR,
-	                   .ino = f->inode->ino,
-	                   .flags = file_kill_suid(f->uid),
-	                   .attr = {.valid = FS_SET_SIZE | (t->mtime_was_set ? FS_SET_MTIME : 0),
-	                            .mtime_ns = t->mtime_ns}};
 
 	rfs_check(t->state == TRUNCATION_PENDING || t->state == TRUNCATION_FAILED);
-	if (has_new_operations(m)) {
-		op.flags |= FS_F_DEFERRED;
-		op.version = t->version;
-		op.attr.size = t->size;
-	}
-	return op;
+	return (struct fs_op){.kind = FS_OP_SETATTR,
+	                      .ino = f->inode->ino,
+	                      .flags = file_kill_suid(f->uid) | FS_F_DEFERRED,
+	                      .version = t->version,
+	                      .attr = {.valid = FS_SET_SIZE | (t->mtime_was_set ? FS_SET_MTIME : 0),
+	                               .size = t->size,
+	                               .mtime_ns = t->mtime_ns}};
 }
 
 /* ---- after a request ---- */

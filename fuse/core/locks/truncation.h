@@ -37,7 +37,7 @@ void truncation_begin(const struct mount *m, struct file *f, const struct fs_att
 bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **send_first);
 
 /* The operation that sends the truncation of `f` alone. */
-struct fs_op truncation_op(const struct mount *m, const struct file *f);
+struct fs_op truncation_op(const struct file *f);
 
 /* Called for each request with an inode, before the reply. */
 void truncation_note_end(const struct request *r, const struct fs_result *res);

@@ -50,7 +50,7 @@ static void on_answer(void *ctx, const struct fs_result *res)
 
 	rfs_check(u->sent != NULL);
 	u->sent = NULL;
-	if (res->err == 0 && u->is_report) {
+	if (res->err == 0) {
 		n_new = removed_files_add(&u->files, res);
 		mark_open_files(m, n_new);
 		u->seen = res->value;
@@ -70,11 +70,6 @@ void in_use_report(struct mount *m)
 	op.linger.inos = inos.data;
 	op.linger.inos_len = (uint32_t)inos.len;
 	u->has_listed = inos.len > 0;
-	u->is_report = client_protocol_version(m->client) >= fs_op_version(&op);
-	/* The cluster is too old for FS_OP_IN_USE. Send a GETATTR instead, because any reply shows whether the cluster
-	 * has been upgraded. */
-	if (!u->is_report)
-		op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
 	u->sent = client_submit(m->client, &op, REPORT_TIMEOUT_MS, on_answer, m);
 	buf_free(&inos);
 }

@@ -6,7 +6,6 @@
 #include <xxhash.h>
 #include "../../../src/model/exact.h"
 #include "../../../src/model/op_table.h"
-#include "../../../src/model/features.h"
 #include "requester.h"
 
 #define NUMBER_BITS (PAST_BIT - 1)
@@ -69,9 +68,6 @@ int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op, uint64_t 
 	rfs_check(past_has_op(m, op));
 	if (!fs_op_has(op->kind, FS_READS_PAST))
 		return -EROFS;
-	/* The cluster may have no history any more, if an older release was restored at the same addresses. */
-	if (client_protocol_version(m->client) < FEATURE_HISTORY)
-		return -ESTALE;
 	op->flags &= ~(uint32_t)FS_F_LEASED;
 	op->at = m->at;
 	if (m->at != 0)

@@ -6,7 +6,6 @@
 #include "../state/lost_inodes.h"
 #include "../../../src/model/op_table.h"
 #include "../../../src/model/writers.h"
-#include "../../../src/model/features.h"
 
 #define REPORTS_APART_MS  20u
 #define REPEAT_MS         1000u
@@ -83,7 +82,7 @@ void writing_report(struct mount *m)
 	w->has_files = n > 0;
 	w->has_news = false;
 	w->sent_ms = mount_now_ms(m);
-	if (op.linger.mount != 0 && client_protocol_version(m->client) >= FEATURE_MOUNT_REPORTS)
+	if (op.linger.mount != 0)
 		w->sent = client_submit(m->client, &op, REPORT_TIMEOUT_MS, on_report_answered, m);
 	buf_free(&list);
 	schedule_report(m);

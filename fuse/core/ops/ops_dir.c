@@ -118,7 +118,7 @@ static void table_found_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0)
 		start_listing(r->mount, request_take(r), r->args.file, res->attr.ino, r->args.size,
 		              r->args.offset);
-	else if (keys_dir_is_empty(res))
+	else if (res->err == -ENOENT)
 		listing_reply(request_take(r), KEYS_DIR, &(struct buf){0}, r->args.size,
 		              r->args.offset);
 	else

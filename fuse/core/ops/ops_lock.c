@@ -327,10 +327,9 @@ static void set_range(struct fs_op *op, const struct flock *lock)
 }
 
 /* Whether processes may share memory through the file. Other hosts would not see it in time. */
-static bool is_mapped(const struct mount *m, const struct inode *i)
+static bool is_mapped(const struct inode *i)
 {
-	return i->pages != NULL && i->pages->is_writable &&
-	       client_protocol_version(m->client) >= FS_VERSION_0_2;
+	return i->pages != NULL && i->pages->is_writable;
 }
 
 void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *lock,
@@ -347,7 +346,7 @@ void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	set_range(&op, lock);
 	if (sleep != 0 && op.kind == FS_OP_LOCK)
 		op.flags |= FS_F_LOCK_WAIT;
-	if (op.kind == FS_OP_LOCK && is_mapped(mount_of(req), f->inode))
+	if (op.kind == FS_OP_LOCK && is_mapped(f->inode))
 		op.flags |= FS_F_MAPPED;
 	start_lock_op(req, f, &op);
 }

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include "../../../src/model/features.h"
 #include "../requests/failures.h"
 #include "../open_files/handle.h"
 #include "../locks/locks.h"
@@ -203,7 +202,7 @@ static void read_pages(fuse_req_t req, struct request_args a)
 {
 	a.kind = REQUEST_PAGES;
 	a.op = read_op(a.ino, a.offset, a.size);
-	a.op.flags = pages_read_flags(mount_of(req));
+	a.op.flags = FS_F_LEASED; /* even if other hosts have changed the file lately */
 	a.done = pages_done;
 	a.handles_errors = false;
 	request_start(mount_of(req), req, &a);
@@ -241,8 +240,7 @@ static bool maps_locked_file(const struct mount *m, const struct file *f)
 	if (m->resumed != NULL)
 		return m->resumed->op_kind == FS_OP_LOCK_MAP;
 	return find_lock_of_bytes(f->inode) != NULL && (f->flags & O_ACCMODE) == O_RDWR &&
-	       (f->inode->pages == NULL || !f->inode->pages->is_writable) &&
-	       client_protocol_version(m->client) >= FEATURE_LOCK_MAP;
+	       (f->inode->pages == NULL || !f->inode->pages->is_writable);
 }
 
 /* fi->lock_owner distinguishes a read(2) from a read for the page cache, because the kernel sets it only for direct

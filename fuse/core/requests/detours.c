@@ -10,7 +10,6 @@
 #include "stale_reads.h"
 #include "timeouts.h"
 #include "waiting.h"
-#include "../../../src/model/features.h"
 
 #define DEFAULT_AFTER_MS    250u /* see request_args.has_default */
 #define OWN_ANSWER_AFTER_MS 100u /* see stale_reads_has_own_answer() */
@@ -121,7 +120,7 @@ static enum detour check_base(const struct request *r, const struct fs_op *op)
 
 void detours_add_flags(const struct request *r, struct fs_op *op)
 {
-	if (r->needs_name && client_protocol_version(r->mount->client) >= FEATURE_NAMED_CHANGES)
+	if (r->needs_name)
 		op->flags |= FS_F_NAMED;
 }
 

@@ -465,7 +465,7 @@ static void start_truncation(struct mount *m, struct file *f)
 {
 	const struct request_args a = {
 	        .kind = REQUEST_TRUNCATION,
-	        .op = truncation_op(m, f),
+	        .op = truncation_op(f),
 	        .file = f,
 	        .ino = f->inode->ino,
 	};

@@ -225,7 +225,6 @@ struct in_use {
 	struct removed_files files;
 	bool is_pruned;          /* the kernel was able to drop the unused ones among them */
 	struct client_req *sent; /* NULL: no request is unanswered */
-	bool is_report;          /* false: the request only asks for the protocol version */
 	bool has_listed;         /* the last report has listed a file */
 };
 
