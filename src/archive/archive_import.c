@@ -12,7 +12,6 @@
 #include "../base/mem.h"
 #include "../cluster/dirs.h"
 #include "../cluster/local/value.h"
-#include "../cluster/protocol.h"
 #include "../cluster/staging.h"
 #include "../cluster/xattrs.h"
 #include "../model/acl.h"
@@ -494,8 +493,7 @@ static bool read_plain(struct importing *im, struct archive_entry *e, int fd, st
 	const char *target = archive_entry_symlink(e);
 	const mode_t type = archive_entry_filetype(e);
 
-	if (cluster_protocol_version(im->x->cluster) < FS_VERSION_0_3 ||
-	    im->x->key.len > FS_PATH_BYTES_MAX || archive_key_kind(e) != ARCHIVE_ORDINARY ||
+	if (im->x->key.len > FS_PATH_BYTES_MAX || archive_key_kind(e) != ARCHIVE_ORDINARY ||
 	    archive_entry_xattr_count(e) > 0 || archive_entry_hardlink(e) != NULL)
 		return false;
 	if (type == AE_IFLNK) {

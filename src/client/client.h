@@ -153,7 +153,7 @@ void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx))
 
 /* Name the local user who has caused a request that was just submitted. The log entry records it. */
 void client_set_uid(struct client_req *r, uint32_t uid);
-/* The same for the program. A cluster before FS_VERSION_0_3 does not get it. */
+/* The same for the program. */
 struct change_source;
 void client_set_source(struct client_req *r, const struct change_source *source);
 /* Let a request that was just submitted have the rights of `caller`, and the name `author` unless that is

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include "../model/etcd.h"
-#include "../model/features.h"
 #include "client_priv.h"
 
 /* The deadlines for stopping and for killing the work under the lock, in percent of the time that the session has left.
@@ -184,8 +183,7 @@ static void begin_renewal(struct holder *h)
 		if (++r == h->renewals + HOLDER_RENEWALS_MAX)
 			return;
 	r->holder = h;
-	r->is_held = is_before_deadline(h) &&
-	             client_protocol_version(h->client) >= FEATURE_EARLY_RENEWALS;
+	r->is_held = is_before_deadline(h);
 	op.flags = r->is_held ? FS_F_HELD : 0;
 	r->sent_ms = h->renewal_sent_ms = now_ms(h);
 	session_keep_alive_now(&h->client->session);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include "../wire/old_cluster.h"
 #include "sessions/lock.h"
 
 #define CLIENT_BUSY_MS    10u /* time until a request is repeated after RFS_EBUSYLIMIT */
@@ -171,6 +172,18 @@ static bool is_read_refused(int err)
 	       err == RFS_EBUSYLIMIT || err == RFS_ESHUTDOWN;
 }
 
+/* The first change of a client only opens its session, so refusing its reply keeps the client from changing any file. */
+static bool refuse_old_cluster(struct route *rt, struct link *l, struct client_req *r, const struct wire_reply *reply)
+{
+	if (reply->protocol_version >= FS_VERSION_MIN || reply->result.index == 0 || r == NULL ||
+	    nearest_answers(rt->nearest, r) || !req_clear_open(r, l))
+		return false;
+	(void)snprintf(rt->core->last_error, sizeof(rt->core->last_error), OLD_CLUSTER_FORMAT,
+	               reply->protocol_version, FS_VERSION_MIN);
+	finish_request(rt, r, &(struct fs_result){.err = RFS_EVERSION});
+	return true;
+}
+
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply)
 {
 	struct client_req *r;
@@ -183,6 +196,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	}
 	rt->core->protocol_version = reply->protocol_version;
 	HASH_FIND(hh, rt->requests->by_id, &id, sizeof(id), r);
+	if (refuse_old_cluster(rt, l, r, reply))
+		return;
 	lease_take_reply(rt->lease, r != NULL ? r->op : NULL, reply);
 	if (r == NULL && err == 0) /* the batch also waits behind answers to cancelled requests */
 		rt->batch_restart_ms = client_now(rt->core);
@@ -252,21 +267,6 @@ static struct link *choose_link(struct route *rt, const struct client_req *r)
 	return l == NULL && fs_op_is_held_renewal(r->op) ? rt->leader->lagging : l;
 }
 
-/* An older leader refuses these fields, and a forwarded connection does not show the leader's version.
- * Uid and author can wait for a reply that shows it. The caller cannot: without it, the request would have
- * the rights of the node. */
-static struct store_origin origin_for(const struct route *rt, const struct client_req *r,
-                                      const struct link *l)
-{
-	const bool is_understood =
-	        rt->core->protocol_version >= FS_VERSION_0_2 || r->origin.caller.id != 0;
-	struct store_origin origin = r->origin;
-
-	if (l->version < FS_VERSION_0_3 || rt->core->protocol_version < FS_VERSION_0_3)
-		origin.source = (struct change_source){0};
-	return l->version >= FS_VERSION_0_2 && is_understood ? origin : (struct store_origin){0};
-}
-
 static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 {
 	struct wire_request w = {.id = r->id, .op = *r->op};
@@ -283,12 +283,12 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 		w.seq = r->seq;
 		w.lowest = req_lowest(rt->requests);
 	}
-	w.origin = origin_for(rt, r, l);
+	w.origin = r->origin;
 	w.local = nearest_answers(rt->nearest, r);
 	w.min_index = w.local ? rt->nearest->index_seen : 0;
 	if (r->is_bulk && !w.local) /* no local read may be older than an earlier reply */
 		w.id |= WIRE_ID_BULK;
-	if (r->summary != NULL && l->sends_deltas) {
+	if (r->summary != NULL) {
 		w.summary = r->summary->data;
 		w.summary_len = (uint32_t)r->summary->len;
 	}
@@ -297,8 +297,8 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 	r->sent = true;
 	req_move(r, REQ_NOWHERE);
 	req_set_open(r, l);
-	lease_prepare(rt->lease, r, l, rt->core->protocol_version, &w);
-	local_cache_prepare(rt->local_cache, r, l, rt->core->protocol_version, &w);
+	lease_prepare(rt->lease, r, l, &w);
+	local_cache_prepare(rt->local_cache, r, &w);
 	link_send_in_turn(l, FRAME_REQUEST, &w);
 }
 

@@ -80,7 +80,7 @@ const char *survey_name_of(const struct survey *s, raft_id id)
 {
 	const struct survey_node *own = survey_answer_of(s, id);
 
-	for (size_t i = 0; i < s->n; i++) { /* nodes of older releases send no names */
+	for (size_t i = 0; i < s->n; i++) { /* a node that has just joined may not know the names yet */
 		const struct wire_member *m = survey_member_of(&s->nodes[i].status, id);
 
 		if (m != NULL && m->name[0] != '\0')

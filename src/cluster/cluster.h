@@ -16,7 +16,7 @@
  *   own_rights.h    the access rules
  *   nodes.h         the status of all nodes; mount_list.h has their mounts, and old_hosts.h their releases
  *   admin.h         administrative requests
- *   explain.h       the messages for failed operations; old_protocol.h names the nodes that block a newer protocol
+ *   explain.h       the messages for failed operations
  *   local/          what also needs this machine: the connection, values in local files, and paths in mounts
  *
  * Nothing here prints. Only local/ has clocks, sockets and files. Thread: one for each struct cluster. */

@@ -10,13 +10,12 @@
 
 #define PAGE_BYTES 262144u
 
-/* Get the attributes of the table of keys. -ENOENT: the cluster has none yet.
- * Nodes of earlier releases refuse the table's name, because it has a slash. */
+/* Get the attributes of the table of keys. -ENOENT: the cluster has none yet. */
 static int find_table(struct cluster *c, struct fs_attr *table)
 {
 	const int rc = cluster_lookup(c, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME), table);
 
-	return rc == -EINVAL || rc == -EACCES ? -ENOENT : rc;
+	return rc == -EACCES ? -ENOENT : rc;
 }
 
 void cluster_find_table_ahead(struct cluster *c)

@@ -10,7 +10,6 @@
 #include "../model/key_table.h"
 #include "../model/shown.h"
 #include "dirs.h"
-#include "old_protocol.h"
 
 /* ---- refusals ---- */
 
@@ -172,8 +171,10 @@ int cluster_explain(struct cluster *c, const char *key, int code, bool is_change
 	if (cluster_is_unanswered(code))
 		return explain_timeout_safely(c, key, code, is_change, f);
 	if (code == -EOPNOTSUPP)
-		return old_protocol_fail(c, f, "%s: the cluster does not support this command",
-		                         key);
+		return failure_set(f, code,
+		                   "%s: the cluster does not support this command. Upgrade all nodes, "
+		                   "and remove protocol_version_max from their cluster files",
+		                   key);
 	if (code == -ENOTDIR)
 		return explain_not_directory(c, key, is_change, f);
 	if (c->client != NULL)
@@ -205,10 +206,6 @@ int cluster_explain(struct cluster *c, const char *key, int code, bool is_change
 int cluster_explain_history(struct cluster *c, const char *key, int code, bool is_change,
                             struct failure *f)
 {
-	if (code == -EOPNOTSUPP)
-		return old_protocol_fail(
-		        c, f,
-		        "the cluster's protocol version is too old for this use of the history");
 	if (code == -ESTALE)
 		return failure_set(f, code, "%s: %s", shown_key(key), CLUSTER_POINT_DROPPED);
 	return cluster_explain(c, key, code, is_change, f);

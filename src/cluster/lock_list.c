@@ -6,45 +6,21 @@
 #include <sys/stat.h>
 #include "../base/mem.h"
 #include "../base/minmax.h"
-#include "../model/features.h"
 #include "cluster.h"
 #include "dirs.h"
 
 #define PAGE_BYTES 262144u
 
-static bool has_sources(const struct cluster *c)
-{
-	return c->client != NULL && client_protocol_version(c->client) >= FEATURE_SOURCES;
-}
-
-/* Read a page of locks. The cluster's protocol version is known only after the first reply. If that version records who
- * requested each lock, ask again with FS_F_EACH to get the requesters too. */
-static int read_page(struct cluster *c, struct fs_op *op, struct reader *page)
-{
-	const int rc = cluster_ask_data(c, op, page);
-
-	if (rc != 0 || op->flags != 0 || !has_sources(c))
-		return rc;
-	op->flags = FS_F_EACH;
-	return cluster_ask_data(c, op, page);
-}
-
-static struct fs_op first_page_op(const struct cluster *c)
-{
-	return (struct fs_op){FS_OP_LOCK_LIST, has_sources(c) ? FS_F_EACH : 0,
-	                      .list.bytes_max = PAGE_BYTES};
-}
+static const struct fs_op first_page = {FS_OP_LOCK_LIST, FS_F_EACH, .list.bytes_max = PAGE_BYTES};
 
 void lock_list_send_ahead(struct cluster *c)
 {
-	const struct fs_op op = first_page_op(c);
-
-	cluster_send_ahead(c, &op);
+	cluster_send_ahead(c, &first_page);
 }
 
 int lock_list_get(struct lock_list *all, uint64_t session)
 {
-	struct fs_op op = first_page_op(all->cluster);
+	struct fs_op op = first_page;
 	bool has_more;
 	int rc;
 
@@ -53,11 +29,11 @@ int lock_list_get(struct lock_list *all, uint64_t session)
 		struct reader r;
 
 		has_more = false;
-		rc = read_page(all->cluster, &op, &r);
+		rc = cluster_ask_data(all->cluster, &op, &r);
 		while (fs_lock_next(&r, &l.lock)) {
 			struct past_stamp who = {0};
 
-			if (op.flags != 0 && !past_stamp_next(&r, &who))
+			if (!past_stamp_next(&r, &who))
 				r.bad = true;
 			has_more = true;
 			op.ino = l.lock.ino;

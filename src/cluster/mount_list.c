@@ -154,7 +154,7 @@ void mount_list_fetch_from(struct cluster *c, const struct survey *s, raft_id id
 
 	*list = (struct mount_list){0};
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (!n->reachable || n->hidden || !n->status.lists_mounts || n->status.is_witness ||
+		if (!n->reachable || n->hidden || n->status.is_witness ||
 		    (id != 0 && n->at.id != id))
 			continue;
 		has_roster |= n->status.members[0].name[0] != '\0';

@@ -3,8 +3,10 @@
 
 #include <string.h>
 #include "../base/log.h"
+#include "../base/minmax.h"
 #include "../base/text.h"
 #include "../status/facts.h"
+#include "../wire/old_cluster.h"
 
 static bool is_older_release(const char *release)
 {
@@ -96,4 +98,44 @@ void old_hosts_free(struct old_hosts *o)
 {
 	buf_free(&o->older.text);
 	buf_free(&o->unknown.text);
+}
+
+/* A node of this release raises an old protocol version as soon as it has a majority, so only older nodes count. */
+int old_hosts_check_nodes(const struct survey *s, struct rfs_err *err)
+{
+	uint32_t version = 0;
+	bool has_older_node = false;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable && !n->hidden && n->err.code == RFS_EVERSION)
+			return rfs_err_set(err, RFS_EVERSION, "node %llu: %s", ull(n->at.id),
+			                   n->err.msg);
+		if (!n->reachable)
+			continue;
+		has_older_node |= is_older_release(n->status.version);
+		version = (uint32_t)max_u64(version, n->status.protocol_version);
+	}
+	if (!has_older_node || version >= FS_VERSION_MIN)
+		return 0;
+	return rfs_err_set(err, RFS_EVERSION, OLD_CLUSTER_FORMAT, version, FS_VERSION_MIN);
+}
+
+int old_hosts_check_mounts(const struct mount_list *mounts, struct rfs_err *err)
+{
+	struct host_names names = {0};
+
+	for (size_t i = 0; i < mounts->n; i++) {
+		const struct wire_mount *m = &mounts->at[i];
+
+		if (mount_is_running(m) && strverscmp(m->version, FS_RELEASE_MIN) < 0)
+			add_host(&names, m->host, m->mount_point, m->version);
+	}
+	if (names.n == 0)
+		return 0;
+	(void)rfs_err_set(err, RFS_EVERSION,
+	                  "this release cannot serve the mounts of a release before " FS_RELEASE_MIN
+	                  ". First upgrade these to " FS_RELEASE_MIN ", or unmount them: %s",
+	                  (const char *)names.text.data);
+	buf_free(&names.text);
+	return RFS_EVERSION;
 }

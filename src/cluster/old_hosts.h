@@ -9,7 +9,7 @@
 
 #define OLD_HOSTS_NAMED_MAX 10u
 
-/* A list of hosts for a message, such as "beta (node 2, 0.4.0), web1 (/mnt/raft, 0.3.0)". The text is escaped for
+/* A list of hosts for a message, such as "beta (node 2, 1.3.0), web1 (/mnt/raft, 1.3.0)". The text is escaped for
  * printing. It names up to OLD_HOSTS_NAMED_MAX hosts, and only counts the others. */
 struct host_names {
 	struct buf text;
@@ -32,5 +32,10 @@ void old_hosts_add_mounts(struct old_hosts *o, const struct survey *s,
                           bool (*is_own)(const struct wire_mount *m, const void *ctx),
                           const void *ctx);
 void old_hosts_free(struct old_hosts *o);
+
+/* Check that this release can talk to the cluster's nodes, or to the mounts that are running. Hosts that do not respond
+ * pass. Error: RFS_EVERSION, with a message that names the hosts. */
+int old_hosts_check_nodes(const struct survey *s, struct rfs_err *err);
+int old_hosts_check_mounts(const struct mount_list *mounts, struct rfs_err *err);
 
 #endif

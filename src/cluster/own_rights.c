@@ -4,18 +4,12 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../model/features.h"
 #include "explain.h"
 
 int own_rights_decode(const struct cluster *c, const struct fs_result *result, struct own_rights *r)
 {
-	/* A node of a release before 0.2.0 does not know FS_OP_ACCESS_GET. Treat its error as a cluster without access
-	 * rules. */
-	const bool has_no_rights = (result->err == -EOPNOTSUPP || result->err == -EINVAL) &&
-	                           client_protocol_version(c->client) < FEATURE_RIGHTS;
-
 	*r = (struct own_rights){0};
-	if (result->err != 0 && !has_no_rights)
+	if (result->err != 0)
 		return result->err;
 	r->table = access_decode(result->data, result->data_len);
 	if (r->table == NULL)

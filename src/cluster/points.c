@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include "../model/features.h"
 #include "../model/shown.h"
 #include "explain.h"
 
@@ -150,8 +149,7 @@ int cluster_find_point(struct cluster *c, const struct cluster_moment *m, uint64
 		return 0;
 	if ((rc = cluster_ask_point(c, w, &found)) != 0)
 		return cluster_explain_point(c, m->text, rc, f);
-	if (exact_needs_search(w, &found) &&
-	    (c->client == NULL || client_protocol_version(c->client) >= FEATURE_EXACT_TIMES))
+	if (exact_needs_search(w, &found))
 		return find_exact_point(c, m, point, dialog, f);
 	if (!when_is_exact(w, &found))
 		return explain_gap(c, w->value, &found, f);

@@ -338,6 +338,12 @@ static int load_integer(struct loader *l, const struct key *k, const struct toml
 
 	if (!toml_integer(n, &v) && read_with_unit(l, k, n, &v) != 0)
 		return l->err->code;
+	/* The manuals of earlier releases advise a pin before an upgrade, so it may be left over. */
+	if (to == &l->cfg.protocol_version_max && v < k->min)
+		return report(l, k->name,
+		              "this release cannot run with protocol version %lld. Remove the setting on "
+		              "all hosts, or raise it to %lld",
+		              (long long)v, (long long)k->min);
 	if (v < k->min || v > max)
 		return report(l, k->name, "the number must be %lld to %lld, but is %lld",
 		              (long long)k->min, (long long)max, (long long)v);
@@ -762,8 +768,6 @@ int config_load(struct config *cfg, const char *path, struct rfs_err *err)
 	rc = config_absolute(path, l->cfg.path, err);
 	if (rc == 0)
 		rc = load_table(l, "", toml_root(doc));
-	if (l->cfg.protocol_version_max == FS_VERSION_RETIRED)
-		l->cfg.protocol_version_max = FS_VERSION_MIN;
 	if (rc == 0)
 		rc = check_cluster(l);
 	if (rc == 0)

@@ -38,7 +38,6 @@ int datadir_open(struct datadir *d, struct rfs_err *err)
 		rc = datadir_lock_for_node(d->path, &d->lock_fd, err);
 	if (rc == 0)
 		rc = migration_run(d->path, err);
-	d->was_migrated = datadir_has(d->path, DATADIR_MIGRATED);
 	if (rc == 0 && d->is_witness && datadir_has(d->path, DATADIR_LOG) &&
 	    !datadir_has(d->path, DATADIR_WITNESS))
 		rc = rfs_err_set(err, RFS_ECONFIG,

@@ -39,8 +39,6 @@ struct datadir {
 	/* Whether the node is a witness. The caller sets this before datadir_open(). A directory that a witness has
 	 * used remains a witness's directory permanently. */
 	bool is_witness;
-	/* The data was migrated from the first release, at this start or at an earlier one. */
-	bool was_migrated;
 	/* Whether this node turns the file history on, provided that its cluster has never contained a file. True if a
 	 * release that supports the history created this directory, and the node was not started to join a cluster. */
 	bool starts_history;

@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "../base/check.h"
-#include "../cluster/old_protocol.h"
-#include "../cluster/protocol.h"
 #include "../history/history.h"
 #include "../model/sync_boards.h"
 
@@ -65,12 +63,6 @@ static int ask_cluster(struct deploy *d)
 		if (n == 0 || key[n] == '/' || key[n] == '\0')
 			cluster_resolve_ahead(d->cluster, key, n);
 	rc = own_rights_get(d->cluster, &d->rights);
-	if (rc == 0 && cluster_protocol_version(d->cluster) < FEATURE_DEPLOY)
-		return old_protocol_fail(
-		        d->cluster, &d->x->failure,
-		        "deploy needs protocol version %u, but the cluster uses an older one. "
-		        "Until it is upgraded, use 'raftctl import'",
-		        FEATURE_DEPLOY);
 	if (rc == 0)
 		rc = cluster_history_status(d->cluster, &d->history);
 	return rc == 0 ? 0 : deploy_failed(d, d->trees.wanted.root, rc);

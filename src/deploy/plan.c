@@ -4,7 +4,6 @@
 #include <unistd.h>
 #include "../base/check.h"
 #include "../base/mem.h"
-#include "../cluster/protocol.h"
 #include "../history/reading/groups.h"
 #include "deploy.h"
 
@@ -65,14 +64,6 @@ static int check_step(const struct deploy *d, const struct tree_step *step)
 
 	if (name->file->is_spared)
 		return refuse_spared(d, name);
-	if (step->kind == RESTORE_CREATE && deploy_file(name)->spelling != ETCD_EITHER &&
-	    deploy_file(name)->present == NULL &&
-	    cluster_protocol_version(d->cluster) < FEATURE_PLAN_SPELLING)
-		return failure_set(
-		        &d->x->failure, -EINVAL,
-		        "cannot create %s as a key of etcd's API before protocol version %u. "
-		        "Nothing was changed. Use 'raftctl import'",
-		        name->key, FEATURE_PLAN_SPELLING);
 	if (step->kind == RESTORE_REMOVE &&
 	    access_find_ino(d->rights.table, name->file->attr.ino) != NULL)
 		return failure_set(

@@ -38,7 +38,7 @@ enum raft_entry_kind {
 	RAFT_ENTRY_CONFIG = 2,   /* payload: a membership configuration */
 	RAFT_ENTRY_VERSION = 3,  /* payload: the cluster's new protocol version (op.h) */
 	RAFT_ENTRY_MIGRATED = 4, /* payload: a command of the first release (src/legacy/) */
-	/* From FS_VERSION_0_2 on; see src/replica/leases/tentative.h: */
+	/* See src/replica/leases/tentative.h: */
 	RAFT_ENTRY_TENTATIVE = 5, /* payload: a command that a later entry may declare void */
 	RAFT_ENTRY_DECISION = 6,  /* payload: whether a tentative entry is valid */
 	RAFT_ENTRY_WITHHELD =

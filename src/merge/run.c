@@ -195,7 +195,7 @@ void merge_finish(const struct merge_run *r, struct raft_pos newest)
 	if (r->merge.fit != MERGE_FITS || !is_complete(r))
 		return;
 	rc = cluster_admin(r->plan.cluster, NULL, &merged, text);
-	if (rc != 0 && rc != -ENOENT) /* a leader older than release 1.2.0 replies with -ENOENT */
+	if (rc != 0)
 		dialog_warn(
 		        r->plan.user.dialog,
 		        "warning: the leader did not confirm the merge (%s). Until an admin runs "

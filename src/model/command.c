@@ -6,7 +6,7 @@
 
 /* The payload of a log entry. */
 struct command {
-	/* cmd.steady_ns and cmd.origin are encoded only since FS_VERSION_0_2. */
+	/* The entries of old logs lack cmd.steady_ns and cmd.origin. */
 	struct store_cmd cmd;
 	const void *op_bytes;
 	uint32_t op_len;

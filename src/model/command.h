@@ -12,8 +12,7 @@
 #include "op_codec.h"
 #include "source.h"
 
-/* Who caused a log entry. All members are 0 for the leader itself, for a client without TLS, and for any client before
- * FS_VERSION_0_2. */
+/* Who caused a log entry. All members are 0 for the leader itself, for a client without TLS, and in old logs. */
 struct store_origin {
 	struct fs_caller caller;
 	/* The id of the node that sent the command on behalf of `caller`, using the node's own session. 0: the caller
@@ -30,9 +29,9 @@ struct store_origin {
 	/* The disks were nearly full when the leader proposed this command. So the history does not keep the file
 	 * contents that the command replaces, unless a user's snapshot needs them. */
 	bool lacks_room;
-	/* The program that made the change; since FS_VERSION_0_3. */
+	/* The program that made the change. */
 	struct change_source source;
-	/* Which states around this change the history keeps, as decided by the leader. Since FS_VERSION_0_4. */
+	/* Which states around this change the history keeps, as decided by the leader. */
 	struct point_policy point_policy;
 };
 
@@ -56,7 +55,7 @@ void wire_put_command(struct buf *b, const struct store_cmd *c);
 void wire_put_encoded_command(struct buf *b, const struct store_cmd *c, const void *op_bytes,
                               uint32_t op_len);
 /* Complete a payload from wire_put_encoded_command() by appending `steady_ns` and `origin`. They take at most
- * WIRE_STAMP_BYTES_MAX bytes, and exist since FS_VERSION_0_2. */
+ * WIRE_STAMP_BYTES_MAX bytes. */
 #define WIRE_STAMP_BYTES_MAX 220u
 void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into

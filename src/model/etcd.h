@@ -55,7 +55,7 @@ static inline bool etcd_answers_to(enum etcd_spelling file, enum etcd_spelling e
 /* How a request treats keys. The numbers are part of the protocol and of the log. All but the first
  * need FS_F_ANY_KEY in the operation. */
 enum etcd_dialect {
-	ETCD_PATHS, /* JSON in protocol version 1: a put fails if no file can have the key */
+	ETCD_PATHS, /* only in old logs: a put fails if no file can have the key */
 	ETCD_LOOSE, /* JSON: a new file answers to both spellings */
 	ETCD_EXACT, /* gRPC: a new file answers only to its own spelling */
 };

@@ -2,7 +2,7 @@
  * The history keeps the tree only at certain points, and that time lies between two of them. Either point is *exact* if
  * the key did not change between that point and the time.
  *
- * The search uses FS_OP_PAST_FIND with one of two flags, from FS_VERSION_0_3 on. The result is a struct exact_gap,
+ * The search uses FS_OP_PAST_FIND with one of two flags. The result is a struct exact_gap,
  * which may take several requests (pages) to complete. fs_result.value is 1 for the last page.
  *
  *   FS_F_RECURSIVE  Find the changes at and below past.path. If past.name is set, only the names in that directory

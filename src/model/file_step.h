@@ -21,7 +21,7 @@ struct file_step {
 	uint32_t uid, gid;
 	union {
 		int64_t atime_ns; /* only in FS_OP_IMPORT */
-		/* In FS_OP_DEPLOY, from FS_VERSION_0_4 on: how etcd's API shows a new file. With ETCD_SLASH the file
+		/* In FS_OP_DEPLOY: how etcd's API shows a new file. With ETCD_SLASH the file
 		 * "a" is the key "/a", and with ETCD_BARE the key "a". */
 		uint64_t spelling;
 	};

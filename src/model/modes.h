@@ -1,5 +1,4 @@
-/* The permissions, user and group that FS_OP_PUT and FS_OP_TXN give to files, from protocol version FS_VERSION_0_2
- * on. */
+/* The permissions, user and group that FS_OP_PUT and FS_OP_TXN give to files. */
 #ifndef RFS_MODEL_MODES_H
 #define RFS_MODEL_MODES_H
 

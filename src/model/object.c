@@ -150,7 +150,6 @@ size_t object_names_after(const struct fs_op *op, const struct fs_result *res,
 void object_inode_put(struct buf *b, const struct object_inode *n)
 {
 	fs_attr_put(b, &n->attr);
-	/* An older mount takes every other value than 0 for has_xattrs, which only costs it a request. */
 	buf_put_u8(b, (uint8_t)((n->stays_if_empty ? FLAG_STAYS_IF_EMPTY : 0) | n->attr.limit << 1 | n->has_xattrs));
 	buf_put_u64(b, n->entries);
 }

@@ -58,8 +58,7 @@ struct object_inode {
 	struct fs_attr attr;
 	bool has_xattrs;
 	uint64_t entries; /* directories: number of names */
-	/* A directory that does not vanish with its last name, as those of etcd's API do. Only a mount with
-	 * wire_lease.version may get this flag, because an older one would misread it. */
+	/* A directory that does not vanish with its last name, as those of etcd's API do. */
 	bool stays_if_empty;
 };
 

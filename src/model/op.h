@@ -305,8 +305,8 @@ enum fs_op_flag {
 	FS_F_EXCHANGE = 1u << 2,
 	/* Append to the file: write at the end that it has when the log entry is applied. */
 	FS_F_APPEND = 1u << 3,
-	/* Before the write, truncate the file to 0. From FS_VERSION_0_2 on also for FALLOCATE, COPY
-	 * from another file, and SETATTR of the size. */
+	/* Before the write, truncate the file to 0. Also for FALLOCATE, COPY from another file, and
+	 * SETATTR of the size. */
 	FS_F_TRUNC = 1u << 4,
 	FS_F_RECURSIVE = 1u << 5,
 	/* Clear set-user-ID and set-group-ID, as Linux does after a write by a normal user. */
@@ -317,8 +317,7 @@ enum fs_op_flag {
 	/* Change a file only if the client's session still has the lock of lock_owner with the
 	 * token lock_token (a byte-range lock if LOCK_BYTES is set). Otherwise -ESTALE. If
 	 * lock_token is 0, no lock is needed, but the client's session must be lock_session.
-	 * A READ names its session in lock_session, and fails with RFS_EPRECONDITION. Releases up to
-	 * 1.2.0 ignore the flag there. */
+	 * A READ names its session in lock_session, and fails with RFS_EPRECONDITION. */
 	FS_F_FENCED = 1u << 10,
 	/* PUT, DELETE, RENAME (for the new name): change the file only if it has the version
 	 * fs_op.version; 0: only if it does not exist. Otherwise RFS_EPRECONDITION, and the result
@@ -337,8 +336,8 @@ enum fs_op_flag {
 	/* SESSION_OPEN: the client may get leases. UNLOCK of a whole file: the lock may stay with
 	 * the client, and the index of this entry is its token. LOCK of a whole file: the client
 	 * has already taken the lock that stayed with it under lock_token; -ESTALE if others have
-	 * used it since. READ, GETATTR, from FS_VERSION_0_2 on: grant the inode even if others have
-	 * changed it lately. From FS_VERSION_1_3 on, UNLOCK of bytes: the client asks for the right to
+	 * used it since. READ, GETATTR: grant the inode even if others have
+	 * changed it lately. UNLOCK of bytes: the client asks for the right to
 	 * grant such locks itself; with LOCK_SHARED, only shared ones. LOCK of bytes: the client has
 	 * granted the lock after the entry lock_token. That needs a cover, or the lock must be shared,
 	 * and no bytes were locked exclusively since. Otherwise -ESTALE. */
@@ -353,8 +352,8 @@ enum fs_op_flag {
 	FS_F_DEFERRED = 1u << 21,
 	/* WRITE: the data consists of groups (FS_GROUP_SIZE), and the file does not grow. Returns
 	 * the file's previous version. LOCK of bytes: the client has a writable mapping of the file.
-	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. From
-	 * FS_VERSION_0_4 on, so does a request that has waited. */
+	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. So
+	 * does a request that has waited. */
 	FS_F_MAPPED = 1u << 22,
 	FS_F_SUSPEND = 1u << 23, /* for SESSION_EXPIRE and SESSION_OPEN */
 	FS_F_NAMED = 1u << 24, /* change `ino` only if it has a name; otherwise RFS_EPRECONDITION */
@@ -438,16 +437,13 @@ struct fs_modes {
  * used only after the cluster has reached that version (src/replica/members/settings.c). fs_op_version()
  * names the version of each operation, flag and field. A change of what an existing log entry does
  * asks store_version(). docs/internals/formats.md lists the versions. */
-#define FS_VERSION_MIN     1u
-#define FS_VERSION_RETIRED 2u /* the first release used this number; it is never negotiated */
-#define FS_VERSION_0_2     3u /* of raftfs 0.2.0 */
-#define FS_VERSION_0_3     4u /* of raftfs 0.3.0 */
-#define FS_VERSION_0_4     5u /* of raftfs 0.4.0 */
-#define FS_VERSION_1_0     6u /* of raftfs 1.0.0 */
-#define FS_VERSION_1_1     7u /* of raftfs 1.1.0 */
-#define FS_VERSION_1_2     8u /* of raftfs 1.2.0 */
-#define FS_VERSION_1_3     9u /* of raftfs 1.3.0 */
-#define FS_VERSION_MAX     FS_VERSION_1_3
+#define FS_VERSION_1_3 9u  /* of raftfs 1.3.0 */
+#define FS_VERSION_2_0 10u /* of raftfs 2.0.0 */
+/* A release talks only to itself and to the release before. Stored data may have any earlier version
+ * (src/store/older/versions.h). */
+#define FS_VERSION_MIN FS_VERSION_1_3
+#define FS_VERSION_MAX FS_VERSION_2_0
+#define FS_RELEASE_MIN "1.3.0" /* the release that has added FS_VERSION_MIN */
 /* A protocol version that adds only the flag FS_F_TEST, which does nothing. Tests use them to move a
  * running cluster to a newer version (src/config/config.c). */
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)

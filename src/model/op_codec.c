@@ -67,12 +67,7 @@ static const struct {
 	uint32_t version, flags;
 	uint16_t fields_end;
 } additions[] = {
-        {1, (FS_F_OWNED << 1) - 1, 68},
-        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER | FS_F_ANY_KEY,
-         116},
-        {FS_VERSION_0_3, 0, 120},
-        {FS_VERSION_0_4, 0, 121},
-        {FS_VERSION_1_3, FS_F_SUSPEND | FS_F_NAMED | FS_F_COVER | FS_F_HELD, 121},
+        {FS_VERSION_1_3, FS_F_END - 1, 121},
         {FS_VERSION_TEST, FS_F_TEST, sizeof(fields) / sizeof(fields[0])},
 };
 _Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 121,

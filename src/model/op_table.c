@@ -84,52 +84,52 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 	/* ---- sessions ---- */
 
-	OP(FS_OP_SESSION_OPEN, "session-open", 1, FS_BY_STRANGER, FS_RIGHT_CHANGE,
+	OP(FS_OP_SESSION_OPEN, "session-open", FS_VERSION_1_3, FS_BY_STRANGER, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_RETURNS_SESSION,
 	   FS_F_LEASED | FS_F_SUSPEND,
 	   ARGS(timeout_ms, NUMBER(timeout_ms), NUMBER(lock_session)))
-	OP(FS_OP_SESSION_CLOSE, "session-close", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_SESSION_CLOSE, "session-close", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT,
 	   0,
 	   NO_ARGS)
-	OP(FS_OP_SESSION_EXPIRE, "session-expire", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	OP(FS_OP_SESSION_EXPIRE, "session-expire", FS_VERSION_1_3, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   FS_F_OWNED | FS_F_SUSPEND | FS_F_TMPFILE,
 	   ARGS(session, NUMBER(session)))
-	OP(FS_OP_RENEW, "renew", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_RENEW, "renew", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEEDS_LEADER,
 	   0,
 	   NO_ARGS)
 
 	/* ---- names ---- */
 
-	OP(FS_OP_LOOKUP, "lookup", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_LOOKUP, "lookup", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_RETURNS_ATTR | FS_READS_PAST,
 	   0,
 	   ARGS(entry, PLACE(STAT, entry.parent, entry.name)))
-	OP(FS_OP_READDIR, "readdir", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_READDIR, "readdir", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_READS_PAST,
 	   FS_F_NAMES | FS_F_EACH,
 	   ARGS(list, INODE(PASS, ino), NUMBER(list.after), NUMBER(list.bytes_max)))
-	OP(FS_OP_MKNOD, "create", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_MKNOD, "create", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_RETURNS_ATTR,
 	   FS_F_EXCL | FS_F_TMPFILE | FS_F_ACL,
 	   ARGS(create, PLACE(WRITE, create.parent, create.name), NUMBER(create.mode), NUMBER(create.uid),
 	        NUMBER(create.gid), NUMBER(create.umask), NUMBER(create.rdev),
 	        STRING(DATA, create.target)))
-	OP(FS_OP_LINK, "link", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_LINK, "link", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_RETURNS_ATTR,
 	   FS_F_TMPFILE,
 	   ARGS(entry, INODE(WRITE, ino), PLACE(WRITE, entry.parent, entry.name)))
-	OP(FS_OP_UNLINK, "unlink", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_UNLINK, "unlink", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_REMOVES_NAME,
 	   0,
 	   ARGS(entry, PLACE(WRITE, entry.parent, entry.name), INODE(NONE, entry.keep_ino)))
-	OP(FS_OP_RMDIR, "rmdir", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_RMDIR, "rmdir", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_REMOVES_NAME,
 	   0,
 	   ARGS(entry, PLACE(WRITE, entry.parent, entry.name)))
-	OP(FS_OP_RENAME, "rename", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_RENAME, "rename", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   FS_F_NOREPLACE | FS_F_EXCHANGE | FS_F_IF_VERSION | FS_F_KEEP_OWNER,
 	   ARGS(entry, PLACE(WRITE, entry.parent, entry.name),
@@ -138,58 +138,58 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 	/* ---- attributes ---- */
 
-	OP(FS_OP_GETATTR, "getattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_GETATTR, "getattr", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_RETURNS_ATTR | FS_READS_PAST,
 	   FS_F_LEASED,
 	   COMMON_ARGS(INODE(STAT, ino)))
-	OP(FS_OP_SETATTR, "setattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_SETATTR, "setattr", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_WRITES_CONTENTS | FS_RETURNS_ATTR,
 	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_DEFERRED | FS_F_NAMED,
 	   ARGS(attr, INODE(WRITE, ino), NUMBER(attr.valid), NUMBER(attr.mode), NUMBER(attr.uid),
 	        NUMBER(attr.gid), NUMBER(attr.size), NUMBER(attr.atime_ns), NUMBER(attr.mtime_ns),
 	        NUMBER(attr.ctime_ns), NUMBER(version)))
-	OP(FS_OP_GETXATTR, "getxattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_GETXATTR, "getxattr", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_READS_PAST,
 	   0,
 	   ARGS(xattr, INODE(STAT, ino), STRING(XATTR, xattr.name)))
-	OP(FS_OP_LISTXATTR, "listxattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_LISTXATTR, "listxattr", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_READS_PAST,
 	   0,
 	   COMMON_ARGS(INODE(STAT, ino)))
-	OP(FS_OP_SETXATTR, "setxattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_SETXATTR, "setxattr", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   FS_F_EXCL | FS_F_MUST_EXIST | FS_F_KILL_SGID | FS_F_NAMED,
 	   ARGS(xattr, INODE(WRITE, ino), STRING(XATTR, xattr.name), BYTES(DATA, xattr.value)))
-	OP(FS_OP_REMOVEXATTR, "removexattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_REMOVEXATTR, "removexattr", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   FS_F_NAMED,
 	   ARGS(xattr, INODE(WRITE, ino), STRING(XATTR, xattr.name)))
 
 	/* ---- contents ---- */
 
-	OP(FS_OP_READ, "read", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_READ, "read", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_READS_CONTENTS | FS_READS_PAST,
 	   FS_F_LEASED,
 	   ARGS(range, INODE(READ, ino), NUMBER(range.offset), NUMBER(range.size)))
-	OP(FS_OP_READLINK, "readlink", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_READLINK, "readlink", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_READS_PAST,
 	   0,
 	   COMMON_ARGS(INODE(READ, ino)))
-	OP(FS_OP_SEEK, "seek", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_SEEK, "seek", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_READS_CONTENTS | FS_READS_PAST,
 	   FS_F_HOLE,
 	   ARGS(range, INODE(READ, ino), NUMBER(range.offset)))
-	OP(FS_OP_WRITE, "write", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_WRITE, "write", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
 	   FS_F_APPEND | FS_F_TRUNC | FS_F_KILL_SUID | FS_F_MAPPED | FS_F_NAMED,
 	   ARGS(write, INODE(WRITE, ino), NUMBER(write.offset), BYTES(DATA, write.data)),
 	   .grows_if = writes_bytes)
-	OP(FS_OP_FALLOCATE, "fallocate", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_FALLOCATE, "fallocate", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
 	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_NAMED,
 	   ARGS(range, INODE(WRITE, ino), NUMBER(range.offset), NUMBER(range.size), NUMBER(range.how)),
 	   .grows_if = punches_no_hole)
-	OP(FS_OP_COPY, "copy", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_COPY, "copy", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
 	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_NAMED,
 	   ARGS(range, INODE(WRITE, ino), NUMBER(range.offset), NUMBER(range.size),
@@ -197,24 +197,24 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 	/* ---- keys: files that are named by their paths ---- */
 
-	OP(FS_OP_GET, "get", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_GET, "get", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_READS_PAST,
 	   0,
 	   ARGS(path, PATH(READ, path)))
-	OP(FS_OP_RESOLVE, "resolve", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_RESOLVE, "resolve", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_RETURNS_ATTR | FS_READS_PAST,
 	   0,
 	   ARGS(path, PATH(STAT, path)))
-	OP(FS_OP_PUT, "put", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_PUT, "put", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   FS_F_IF_VERSION | FS_F_OWNED | FS_F_KILL_SUID,
 	   ARGS(put, PATH(WRITE, put.path), BYTES(DATA, put.data), NUMBER(put.mode),
 	        NUMBER(put.uid), NUMBER(put.gid), MODES(put.modes), NUMBER(version)))
-	OP(FS_OP_DELETE, "delete", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_DELETE, "delete", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_REMOVES_NAME,
 	   FS_F_IF_VERSION | FS_F_RECURSIVE,
 	   ARGS(path, PATH(WRITE, path), NUMBER(version)))
-	OP(FS_OP_TXN, "transaction", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_TXN, "transaction", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   0,
 	   ARGS(txn, BYTES(TXN_STEPS, txn.steps), NUMBER(txn.mode), NUMBER(txn.uid),
@@ -222,107 +222,107 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 	/* ---- many files at once ---- */
 
-	OP(FS_OP_IMPORT, "import", FS_VERSION_0_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_IMPORT, "import", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   0,
 	   ARGS(txn, BYTES(TXN_STEPS, txn.steps)))
-	OP(FS_OP_STAGE, "stage", FS_VERSION_0_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_STAGE, "stage", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_TIDIES,
 	   0,
 	   ARGS(txn, BYTES(TXN_STEPS, txn.steps)))
-	OP(FS_OP_DEPLOY, "deploy", FS_VERSION_0_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_DEPLOY, "deploy", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_REMOVES_NAME,
 	   0,
 	   ARGS(deploy, PATH(WRITE, deploy.path), STRING(DATA, deploy.excluded),
 	        NUMBER(deploy.fingerprint), BYTES(DATA, deploy.steps), INODE(NONE, ino)))
-	OP(FS_OP_CHECKSUM, "checksum", FS_VERSION_0_3, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_CHECKSUM, "checksum", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
 	   ARGS(range, INODE(READ, ino), NUMBER(range.offset), NUMBER(range.size)))
 
 	/* ---- locks ---- */
 
-	OP(FS_OP_LOCK, "lock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_LOCK, "lock", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_SETS_LOCK | FS_TESTS_LOCKS,
 	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LOCK_WAIT | FS_F_LEASED | FS_F_MAPPED | FS_F_COVER,
 	   ARGS(lock, INODE(WRITE, ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock.offset),
 	        NUMBER(lock.size), NUMBER(lock.pid)))
-	OP(FS_OP_UNLOCK, "unlock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_UNLOCK, "unlock", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT | FS_SETS_LOCK,
 	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LEASED | FS_F_COVER,
 	   ARGS(lock, INODE(NONE, ino), NUMBER(lock_owner), NUMBER(lock.offset), NUMBER(lock.size)))
-	OP(FS_OP_LOCK_CANCEL, "lock-cancel", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_LOCK_CANCEL, "lock-cancel", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT,
 	   FS_F_LOCK_UNDO,
 	   ARGS(lock_seq, INODE(NONE, ino), NUMBER(lock_seq)))
-	OP(FS_OP_LOCK_MAP, "lock-map", FS_VERSION_0_4, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_LOCK_MAP, "lock-map", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
 	   COMMON_ARGS(INODE(WRITE, ino)))
-	OP(FS_OP_LOCK_BREAK, "lock-break", 1, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_LOCK_BREAK, "lock-break", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
 	   ARGS(path, PATH(WRITE, path)))
-	OP(FS_OP_LOCK_RESERVE, "lock-reserve", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	OP(FS_OP_LOCK_RESERVE, "lock-reserve", FS_VERSION_1_3, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   FS_F_LOCK_UNDO,
 	   ARGS(session, INODE(WRITE, ino), NUMBER(lock_token), NUMBER(session)))
-	OP(FS_OP_LOCK_TEST, "lock-test", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_LOCK_TEST, "lock-test", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_TESTS_LOCKS,
 	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED,
 	   ARGS(lock, INODE(READ, ino), NUMBER(lock_owner), NUMBER(lock_session), NUMBER(lock.offset),
 	        NUMBER(lock.size)))
-	OP(FS_OP_LOCK_AWAIT, "lock-await", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_LOCK_AWAIT, "lock-await", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_LOCK_BYTES,
 	   COMMON_ARGS(INODE(NONE, ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock_session)))
-	OP(FS_OP_LOCK_LIST, "lock-list", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_LOCK_LIST, "lock-list", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEVER_STALE,
 	   FS_F_EACH,
 	   ARGS(list, INODE(NONE, ino), NUMBER(list.after), NUMBER(list.bytes_max)))
 
 	/* ---- removing temporary files, and freeing files that have no name ---- */
 
-	OP(FS_OP_REMOVE_OWNED, "remove-owned", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_REMOVE_OWNED, "remove-owned", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT,
 	   0,
 	   COMMON_ARGS(INODE(NONE, ino)))
-	OP(FS_OP_REMOVE_EXPIRED, "remove-expired", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	OP(FS_OP_REMOVE_EXPIRED, "remove-expired", FS_VERSION_1_3, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
 	   COMMON_ARGS(INODE(WRITE, ino)))
-	OP(FS_OP_RELEASE, "release", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_RELEASE, "release", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
 	   COMMON_ARGS(INODE(NONE, ino)))
-	OP(FS_OP_IN_USE, "in-use", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_IN_USE, "in-use", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEEDS_LEADER | FS_NEVER_STALE,
 	   0,
 	   ARGS(linger, NUMBER(linger.mount), NUMBER(linger.seen), BYTES(INODES, linger.inos)))
-	OP(FS_OP_FREE, "free", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	OP(FS_OP_FREE, "free", FS_VERSION_1_3, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(linger, BYTES(INODES, linger.inos)))
-	OP(FS_OP_TRIM, "trim", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	OP(FS_OP_TRIM, "trim", FS_VERSION_1_3, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(age_ms, NUMBER(age_ms)))
 
 	/* ---- the cluster and its space ---- */
 
-	OP(FS_OP_STATFS, "statfs", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_STATFS, "statfs", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
 	   NO_ARGS)
-	OP(FS_OP_QUOTA_LIST, "quota-list", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_QUOTA_LIST, "quota-list", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
 	   NO_ARGS)
-	OP(FS_OP_QUOTA_SET, "quota-set", 1, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_QUOTA_SET, "quota-set", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
 	   ARGS(quota, PATH(WRITE, quota.path), NUMBER(quota.bytes_max), NUMBER(quota.inodes_max)))
-	OP(FS_OP_ROSTER_SET, "roster-set", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	OP(FS_OP_ROSTER_SET, "roster-set", FS_VERSION_1_3, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
 	   ARGS(roster, NUMBER(roster.old_hash), BYTES(DATA, roster.data),
@@ -330,133 +330,133 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 	/* ---- access rules ---- */
 
-	OP(FS_OP_ACCESS_GET, "access-get", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_ACCESS_GET, "access-get", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
 	   NO_ARGS)
-	OP(FS_OP_ACCESS_SET, "access-set", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_ACCESS_SET, "access-set", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   FS_F_RECURSIVE,
 	   ARGS(access, PATH(WRITE, access.path), NUMBER(access.how), NUMBER(access.level),
 	        NUMBER(access.subject), STRING(DATA, access.name), NUMBER(access.uid),
 	        NUMBER(access.gid)))
-	OP(FS_OP_GROUPS_SET, "groups-set", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_GROUPS_SET, "groups-set", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
 	   ARGS(groups, BYTES(DATA, groups.changes)))
 
 	/* ---- backups ---- */
 
-	OP(FS_OP_BACKUP_POLICY_GET, "backup-policy-get", FS_VERSION_0_3, FS_BY_ANYONE, FS_RIGHT_ADMIN,
+	OP(FS_OP_BACKUP_POLICY_GET, "backup-policy-get", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_ADMIN,
 	   0,
 	   0,
 	   NO_ARGS)
-	OP(FS_OP_BACKUP_POLICY_SET, "backup-policy-set", FS_VERSION_0_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_BACKUP_POLICY_SET, "backup-policy-set", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
 	   ARGS(write, BYTES(DATA, write.data)))
 
 	/* ---- the history ---- */
 
-	OP(FS_OP_PAST_SET, "history-set", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_PAST_SET, "history-set", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
 	   ARGS(settings, NUMBER(settings.mode), NUMBER(settings.keep_s),
 	        NUMBER(settings.bytes_max)))
-	OP(FS_OP_PAST_NAME, "snapshot-create", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_PAST_NAME, "snapshot-create", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
 	   ARGS(past, STRING(DATA, past.name)))
-	OP(FS_OP_PAST_UNNAME, "snapshot-delete", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_PAST_UNNAME, "snapshot-delete", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
 	   ARGS(past, STRING(DATA, past.name)))
-	OP(FS_OP_PAST_DROP, "history-drop", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	OP(FS_OP_PAST_DROP, "history-drop", FS_VERSION_1_3, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(past, BYTES(DATA, past.points), BYTES(DATA, past.images), NUMBER(past.from),
 	        NUMBER(past.to)))
-	OP(FS_OP_PAST_DRAIN, "history-drain", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_PAST_DRAIN, "history-drain", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(destroy, BYTES(DATA, destroy.numbers), NUMBER(destroy.upto)))
-	OP(FS_OP_PAST_DESTROY, "history-forget", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_PAST_DESTROY, "history-forget", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(destroy, NUMBER(destroy.records), BYTES(DATA, destroy.numbers), NUMBER(destroy.upto),
 	        NUMBER(destroy.cursor.point), NUMBER(destroy.cursor.first),
 	        NUMBER(destroy.cursor.second)))
-	OP(FS_OP_SCRUB, "scrub", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	OP(FS_OP_SCRUB, "scrub", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(destroy, NUMBER(destroy.cursor.first), NUMBER(destroy.cursor.second)))
-	OP(FS_OP_PAST_TRACE, "history-trace", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_ADMIN,
+	OP(FS_OP_PAST_TRACE, "history-trace", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_ADMIN,
 	   FS_NEVER_STALE,
 	   0,
 	   ARGS(destroy, NUMBER(destroy.records), BYTES(DATA, destroy.numbers),
 	        STRING(DATA, destroy.name), NUMBER(destroy.cursor.point), NUMBER(destroy.cursor.first),
 	        NUMBER(destroy.cursor.second)))
-	OP(FS_OP_PAST_LIST, "history-list", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_PAST_LIST, "history-list", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_NAMES,
 	   ARGS(past, NUMBER(past.to), NUMBER(past.count), BYTES(DATA, past.points)))
-	OP(FS_OP_PAST_FIND, "history-find", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_PAST_FIND, "history-find", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_RECURSIVE | FS_F_EACH,
 	   ARGS(past, PATH(PASS, past.path), NUMBER(past.by), NUMBER(past.from), STRING(DATA, past.name),
 	        NUMBER(past.to), NUMBER(past.cursor.point), NUMBER(past.cursor.first),
 	        NUMBER(past.cursor.second)))
-	OP(FS_OP_PAST_CHANGES, "history-changes", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_PAST_CHANGES, "history-changes", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_EACH | FS_F_NAMES,
 	   ARGS(past, PATH(PASS, past.path), NUMBER(past.from), NUMBER(past.to), BYTES(DATA, past.points),
 	        NUMBER(past.cursor.point), NUMBER(past.cursor.first), NUMBER(past.cursor.second)))
-	OP(FS_OP_PAST_USAGE, "history-usage", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_PAST_USAGE, "history-usage", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
 	   ARGS(past, NUMBER(past.cursor.point), NUMBER(past.cursor.first), NUMBER(past.cursor.second)))
-	OP(FS_OP_PAST_COMPARE, "history-compare", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_PAST_COMPARE, "history-compare", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
 	   ARGS(past, NUMBER(past.from), BYTES(DATA, past.points)))
-	OP(FS_OP_RESTORE, "history-restore", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_RESTORE, "history-restore", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   0,
 	   ARGS(txn, BYTES(TXN_STEPS, txn.steps)))
 
 	/* ---- etcd's API ---- */
 
-	OP(FS_OP_ETCD_READ, "etcd-read", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_ETCD_READ, "etcd-read", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_ANY_KEY,
 	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.bytes_max)))
-	OP(FS_OP_ETCD_CHANGE, "etcd-change", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_ETCD_CHANGE, "etcd-change", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   FS_F_ANY_KEY,
 	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.uid), NUMBER(etcd.gid),
 	        NUMBER(etcd.mode), NUMBER(etcd.bytes_max), NUMBER(etcd.is_large)),
 	   .grows_if = has_etcd_put)
-	OP(FS_OP_ETCD_COMPACT, "etcd-compact", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_ETCD_COMPACT, "etcd-compact", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
 	   ARGS(etcd, NUMBER(etcd.revision)))
-	OP(FS_OP_ETCD_GRANT, "etcd-grant", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_ETCD_GRANT, "etcd-grant", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_RETURNS_SESSION,
 	   0,
 	   ARGS(lease, NUMBER(lease.id), NUMBER(lease.ttl_s)))
-	OP(FS_OP_ETCD_REVOKE, "etcd-revoke", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	OP(FS_OP_ETCD_REVOKE, "etcd-revoke", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_RETURNS_SESSION,
 	   0,
 	   ARGS(lease, LEASE(lease.id)))
-	OP(FS_OP_ETCD_LEASE, "etcd-lease", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_ETCD_LEASE, "etcd-lease", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEEDS_LEADER | FS_RETURNS_TIME_LEFT,
 	   FS_F_NAMES | FS_F_HELD,
 	   ARGS(lease, LEASE(lease.id)))
-	OP(FS_OP_ETCD_KEEP_ALIVE, "etcd-keep-alive", 1, FS_BY_ANYONE, FS_RIGHT_CHANGE,
+	OP(FS_OP_ETCD_KEEP_ALIVE, "etcd-keep-alive", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_CHANGE,
 	   FS_NEEDS_LEADER | FS_RETURNS_TIME_LEFT,
 	   FS_F_NAMES,
 	   ARGS(lease, LEASE(lease.id)))
-	OP(FS_OP_ETCD_LEASES, "etcd-leases", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	OP(FS_OP_ETCD_LEASES, "etcd-leases", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
 	   NO_ARGS)

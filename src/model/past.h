@@ -73,7 +73,7 @@ void past_put_source(struct buf *b, const struct past_stamp *stamp);
 /* Whether the history keeps the tree before a change, and the tree after it, as points. The numbers are part of the
  * log. */
 enum past_keep {
-	/* The entry has no decision, because it was proposed before the cluster reached FS_VERSION_0_4. It is treated
+	/* The entry has no decision, because it is from an old log. It is treated
 	 * like PAST_KEEP_CHANGE. */
 	PAST_KEEP_UNKNOWN = 0,
 	/* Keep neither tree, because the file or directory changes too often. */

@@ -1,6 +1,5 @@
 /* Instead of a filter (past_source.h), FS_OP_PAST_CHANGES with FS_F_EACH can carry a request for gaps. The result then
- * also names the paths whose changes are missing because their history was off. These items have no files. Nodes up to
- * release 1.2.0 ignore the request, so it needs no new protocol version. */
+ * also names the paths whose changes are missing because their history was off. These items have no files. */
 #ifndef RFS_MODEL_PAST_GAPS_H
 #define RFS_MODEL_PAST_GAPS_H
 

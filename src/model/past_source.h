@@ -1,9 +1,7 @@
 /* A filter for the operations that read the history, FS_OP_PAST_CHANGES and FS_OP_PAST_LIST. It selects the changes of
  * one job or user command (source.h), so that the node can skip the rest of the history.
  *
- * The client sends the filter in fs_op.past.points. Nodes up to release 1.0.0 ignore that field in these operations,
- * and reply with unfiltered results. So the filter needs no new protocol version, but the client must filter the
- * results again. */
+ * The client sends the filter in fs_op.past.points. */
 #ifndef RFS_MODEL_PAST_SOURCE_H
 #define RFS_MODEL_PAST_SOURCE_H
 
@@ -67,7 +65,7 @@ static inline struct past_source past_source_get(const struct fs_op *op)
 }
 
 /* A query that a client sends in FS_OP_PAST_LIST. It asks whether some changes of a job or user command may be missing
- * from the history. Nodes up to release 1.1.0 ignore the query, and reply PAST_LISTED_ALL. */
+ * from the history. */
 struct past_activity {
 	struct past_source source;
 	uint64_t first, last; /* log indexes of the first and last known change of `source` */

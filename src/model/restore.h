@@ -26,7 +26,7 @@ enum restore_kind {
 	 * In etcd's API, the copy has the same key as the old file, including whether that key has a leading slash. The
 	 * step fails with -EEXIST if that key is now stored elsewhere.
 	 *
-	 * From FS_VERSION_0_4 on, a regular file replaces the existing regular file `ino`, as by a rename. */
+	 * A regular file replaces the existing regular file `ino`, as by a rename. */
 	RESTORE_CREATE = 7,
 	/* Like RESTORE_CREATE, but change the existing file in place, so that open descriptors, locks and hard links
 	 * stay valid. A directory keeps its entries and its mtime. Fails with -EINVAL if the two files are too
@@ -39,7 +39,7 @@ enum restore_kind {
 	RESTORE_LINK = 11,
 	RESTORE_MTIME = 12, /* set the mtime of the directory `key` */
 	/* Run the steps in the unnamed file `ino`, which the client has uploaded with FS_OP_STAGE. The file may hold at
-	 * most DEPLOY_PLAN_BYTES_MAX. RESTORE_STAGED must be the operation's only step, and needs FS_VERSION_0_4. The
+	 * most DEPLOY_PLAN_BYTES_MAX. RESTORE_STAGED must be the operation's only step. The
 	 * numbers below 17 that this enum skips belong to enum file_step_kind. */
 	RESTORE_STAGED = 17,
 };

@@ -3,8 +3,7 @@
  * the leader (fuse/notify/closes.h).
  *
  * Both messages reuse the operation FS_OP_IN_USE. Its field linger.inos holds one byte for the kind of message, and
- * then pairs of 8-byte numbers. A leader of raftfs 0.2.0 refuses a list of this length with -EINVAL, whereas an unknown
- * operation would make it close the connection. So the messages need no protocol version of their own. */
+ * then pairs of 8-byte numbers. */
 #ifndef RFS_MODEL_WRITERS_H
 #define RFS_MODEL_WRITERS_H
 
@@ -27,14 +26,14 @@ enum writers_message {
 	 * leader returns an enum writer_state (1 byte) and a log index (8 bytes). The index says that the file was
 	 * closed after each of the session's changes up to that index. */
 	WRITERS_QUESTION = 2,
-	/* 3 and 4 are reserved. Mounts and `raftctl sync` of raftfs 1.2.0 send them, and tolerate the reply -EINVAL. */
+	/* 3 and 4 are retired. */
 };
 
 enum writer_state {
 	WRITER_CLOSED = 0,
 	WRITER_OPEN = 1,
 	/* The leader has no recent report of open files from the session. The session belongs to raftctl, to etcd's
-	 * API, to an older mount, or to a mount whose report has not arrived yet. The log index in the answer is
+	 * API, or to a mount whose report has not arrived yet. The log index in the answer is
 	 * WRITERS_ALL_CHANGES, or 0 while a new leader is still waiting for reports. */
 	WRITER_SILENT = 2,
 };

@@ -204,9 +204,7 @@ void conn_ready(struct net_conn *c)
 	const unsigned unsent_bytes = UNSENT_BYTES_MAX;
 	struct rfs_err none;
 
-	if (c->paces)
-		(void)setsockopt(conn_fd(c), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes,
-		                 sizeof(unsent_bytes));
+	(void)setsockopt(conn_fd(c), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof(unsent_bytes));
 	c->state = CONN_READY;
 	c->was_ready = true;
 	p->plain = c->tls == NULL;

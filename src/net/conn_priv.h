@@ -108,7 +108,7 @@ struct net_conn {
 
 	/* The server is not verified. It gets a hello, and its answer ends the connection with the error `why`. */
 	bool only_announces;
-	bool paces; /* both hellos have wire_hello.paces */
+	bool paces; /* frames pass through `pacer`: after the hello, and until a TLS error */
 	struct pacer pacer;
 	bool probes_mtu; /* see struct link_facts; false until the socket is connected */
 
@@ -251,7 +251,7 @@ void addr_name_of(const char *host, uint16_t port, char *name, size_t size);
 void addr_set_port(struct sockaddr *addr, uint16_t port);
 uint16_t addr_get_port(const struct sockaddr *addr);
 
-/* Call this when the peer's hello has said whether it paces. */
-void conn_set_pacing(struct net_conn *c, bool paces);
+/* Call this when the peer's hello has been accepted. */
+void conn_start_pacing(struct net_conn *c);
 
 #endif

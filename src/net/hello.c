@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/utsname.h>
 #include "../base/check.h"
-#include "../legacy/hello.h"
 #include "../roster/callers.h"
 #include "../roster/introductions.h"
 #include "../tls/managed.h"
@@ -17,6 +16,10 @@
 /* The beginning of the refusal of a hello that was meant for another node. Released nodes mark that refusal only by this
  * text, so it must not change. */
 #define WRONG_NODE_PREFIX "this is node "
+
+#define TOO_OLD                                                                                    \
+	"runs a release before raftfs " FS_RELEASE_MIN ", or has a low protocol_version_max. Upgrade " \
+	"it, or remove that setting"
 
 struct versions {
 	uint32_t min, max;
@@ -47,8 +50,6 @@ static uint32_t common_version(struct versions a, struct versions b)
 	uint32_t low = a.min > b.min ? a.min : b.min;
 	uint32_t high = a.max < b.max ? a.max : b.max;
 
-	if (high == FS_VERSION_RETIRED)
-		high--;
 	return low <= high ? high : 0;
 }
 
@@ -219,11 +220,12 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
 		rc = check_forwarding(c, h, err);
 	if (rc != 0)
 		return rc;
-	if (legacy_is_hello(h, self->was_migrated))
+	if (h->version_max < WIRE_VERSION_MIN)
 		return rfs_err_set(err, RFS_EVERSION,
-		                   "the connecting program " LEGACY_UPGRADE_ADVICE);
+		                   "the connecting program supports only protocol version %u: it " TOO_OLD,
+		                   h->version_max);
 	*version = common_version(own, (struct versions){h->version_min, h->version_max});
-	if (*version == 0 && own.min > WIRE_VERSION_MIN && h->version_max < own.min)
+	if (h->version_max < own.min)
 		return rfs_err_set(err, RFS_EVERSION,
 		                   "the cluster uses protocol version %u, the connecting program "
 		                   "supports %u to %u",
@@ -271,7 +273,7 @@ static void send_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 /* Reject a connection. The other end receives the text `answer`; this node logs `why`. */
 static void reject(struct net_conn *c, int code, const char *answer, const char *why)
 {
-	struct wire_hello_reply r = {.code = code};
+	struct wire_hello_reply r = {.code = code, .version_known = WIRE_VERSION_MAX};
 
 	conn_read_off(c);
 	(void)snprintf(r.text, sizeof(r.text), "%s", answer);
@@ -342,7 +344,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	                             .incarnation = c->self->hello.incarnation,
 	                             .run = c->self->hello.run,
 	                             .is_witness = c->self->hello.is_witness,
-	                             .paces = h->paces,
+	                             .paces = true,
 	                             .version_known = WIRE_VERSION_MAX};
 	struct net_peer *p = &c->peer;
 	struct rfs_err err = {0};
@@ -360,7 +362,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	}
 	memcpy(r.cluster, c->self->hello.cluster, sizeof(r.cluster));
 	send_hello_reply(c, &r);
-	conn_set_pacing(c, h->paces);
+	conn_start_pacing(c);
 	p->version = r.version;
 	p->wants_leader = h->forward;
 	set_peer_author(c, h);
@@ -418,7 +420,10 @@ static void fail_with_refusal(struct net_conn *c, const struct wire_hello_reply 
 {
 	struct rfs_err err;
 
-	(void)rfs_err_set(&err, r->code, "%s: refused: %s", c->peer.name, r->text);
+	if (r->code == RFS_EVERSION && r->version_known < WIRE_VERSION_MAX)
+		(void)rfs_err_set(&err, r->code, "%s: the node " TOO_OLD " (%s)", c->peer.name, r->text);
+	else
+		(void)rfs_err_set(&err, r->code, "%s: refused: %s", c->peer.name, r->text);
 	err.is_stranger = r->code == RFS_EIDENTITY &&
 	                  (c->peer.witness != 0 ||
 	                   strncmp(r->text, WRONG_NODE_PREFIX, strlen(WRONG_NODE_PREFIX)) == 0);
@@ -449,8 +454,6 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		fail_with_refusal(c, r);
 	else if (check_owner(c, &err) != 0)
 		conn_fail(c, err.code, "%s", err.msg);
-	else if (legacy_is_hello_reply(r, c->self->was_migrated))
-		conn_fail(c, RFS_EVERSION, "the node " LEGACY_UPGRADE_ADVICE);
 	else if (common_version(own, (struct versions){r->version, r->version}) == 0)
 		conn_fail(c, RFS_EVERSION,
 		          "the server answered with protocol version %u, but this program supports "
@@ -477,7 +480,7 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 	}
 	if (c->state != CONN_HELLO)
 		return;
-	conn_set_pacing(c, r->paces);
+	conn_start_pacing(c);
 	c->peer.version = r->version;
 	c->peer.id = r->node_id;
 	c->peer.incarnation = r->incarnation;

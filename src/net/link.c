@@ -23,9 +23,9 @@ struct link_facts net_conn_facts(const struct net_conn *c)
 	return facts;
 }
 
-void conn_set_pacing(struct net_conn *c, bool paces)
+void conn_start_pacing(struct net_conn *c)
 {
-	c->paces = paces;
+	c->paces = true;
 	window_expect_round_trip(&c->pacer.window, net_conn_facts(c).round_trip_ms);
 }
 

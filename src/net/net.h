@@ -44,7 +44,6 @@ struct net_identity {
 	uint32_t peer_version_min;
 	/* A witness may answer. Only for a node, and for a client that asks for nothing but the status. */
 	bool accepts_witness;
-	bool was_migrated; /* of a node: see struct datadir */
 	/* The TLS settings. NULL: plain TCP, and the peer's hello is believed. With TLS:
 	 *   - a server must show a certificate of a node of the same cluster, and of the node
 	 *     that was dialled;

@@ -307,7 +307,6 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->hello.node_id = n->id;
 	self->hello.is_witness = n->dir.is_witness;
 	self->accepts_witness = true;
-	self->was_migrated = n->dir.was_migrated;
 	self->hello.incarnation = replica_incarnation(n->replica);
 	self->hello.version_max = n->config.protocol_version_max;
 	self->judge = accept_node;
@@ -369,9 +368,6 @@ static int check_witness(const struct node *n, struct rfs_err *err)
 		        ull(n->id),
 		        SHELL_LINE("raftctl", "cert", "witness", "DIR", shell_number(n->id).text)
 		                .text);
-	if (n->dir.is_witness && n->config.protocol_version_max < FS_VERSION_0_4)
-		return rfs_err_set(err, RFS_ECONFIG,
-		                   "a witness needs a protocol_version_max of 5 or more");
 	return 0;
 }
 

@@ -3,7 +3,6 @@
 #include "../cluster/nodes.h"
 #include "../cluster/own_rights.h"
 #include "../cluster/points.h"
-#include "../cluster/protocol.h"
 #include "../status/facts.h"
 #include "plan.h"
 
@@ -74,10 +73,9 @@ int plan_find_losses(struct plan *plan)
 
 	/* Fetch the access rules and the history's status again. They may have changed while the command was reading
 	 * its input or waiting for the user. */
-	if (cluster_protocol_version(plan->cluster) >= FEATURE_HISTORY)
-		cluster_send_ahead(plan->cluster, &(struct fs_op){.kind = FS_OP_PAST_LIST});
+	cluster_send_ahead(plan->cluster, &(struct fs_op){.kind = FS_OP_PAST_LIST});
 	rc = own_rights_get(plan->cluster, &rights);
-	if (rc == 0 && cluster_protocol_version(plan->cluster) >= FEATURE_HISTORY)
+	if (rc == 0)
 		rc = cluster_history_status(plan->cluster, &history);
 	if (rc == 0 && history.mode != PAST_OFF)
 		bytes = plan_judge_losses(plan, rights.table, history.mode);

@@ -86,8 +86,8 @@ static raft_id find_last_server(const struct raft_conf *conf, const struct wire_
 /* Nobody can repair the store of the last server, so a removal waits until that store is known to be intact. A leader
  * never removes itself, so the last server leads by then. Returns whether the client was asked to repeat its request.
  *
- * While the store is being checked, the client's timeout counts only the time without progress. A raftctl up to 1.2.0
- * can time out during the check. The result counts for a minute, so a repeated command finds it. */
+ * While the store is being checked, the client's timeout counts only the time without progress. The result counts for
+ * a minute, so a repeated command finds it. */
 static bool delay_removal(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
 {
 	const raft_id last = core_leads(r->core) ? find_last_server(core_conf(r->core), ask) : 0;
@@ -116,15 +116,10 @@ static void change_members(struct replica *r, struct replica_client *c,
 	const struct roster_host *h =
 	        r->trust != NULL ? roster_find_node(trust_in_use(r->trust), given->member) : NULL;
 	struct wire_admin ask = *given;
-	int rc = 0;
 
 	ask.is_witness = h != NULL ? h->is_witness : ask.is_witness || c->witness != 0;
 	ask.learner |= h != NULL && h->is_standby;
-	if (ask.kind == WIRE_ADMIN_ADD && ask.is_witness && core_leads(r->core))
-		rc = settings_check_version(r->settings, FS_VERSION_0_4);
-	if (rc != 0)
-		members_reply(r->members, c, ask.id, rc, ROSTER_WITNESS_NEEDS_UPGRADE);
-	else if (!delay_removal(r, c, &ask))
+	if (!delay_removal(r, c, &ask))
 		members_handle(r->members, c, &ask);
 }
 

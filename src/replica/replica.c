@@ -342,7 +342,7 @@ static void make_parts(struct replica *r)
 		r->trust = trust_new(core);
 		r->registrar = registrar_new(core, r->changes, r->members, r->trust);
 	}
-	r->roster_requests = roster_requests_new(core, r->trust, r->registrar, r->settings);
+	r->roster_requests = roster_requests_new(core, r->trust, r->registrar);
 
 	r->reclaiming = reclaiming_new(core);
 	r->space = space_new(core, r->changes, r->sessions, r->reclaiming, &r->opts);
@@ -360,8 +360,7 @@ static void make_parts(struct replica *r)
 
 	r->standby_lag = standby_lag_new(core, r->reads);
 	r->preference = preference_new(core, r->peer_links, r->slow_disk);
-	r->site_requests =
-	        site_requests_new(core, r->peer_health, r->members, r->settings, r->standby_lag);
+	r->site_requests = site_requests_new(core, r->peer_health, r->members, r->standby_lag);
 
 	r->ledger = ledger_new(core, r->changes, r->members, r->incarnations, r->trust, r->registrar);
 	r->cloned_sides = cloned_sides_new(core, r->peer_health);

@@ -378,6 +378,8 @@ static int check_request(const struct replica *r, const struct wire_request *q)
 	if (replica_refuses_reads(r) ||
 	    (fs_op_has(q->op.kind, FS_NEEDS_LEADER) && !core_leads(r->core)))
 		return RFS_ENOTLEADER;
+	if (core_has_old_protocol(r->core))
+		return core_leads(r->core) ? RFS_EBUSYLIMIT : RFS_ENOTLEADER;
 	if (!fits_session(q) || (q->local && fs_op_has(q->op.kind, FS_RETURNS_TIME_LEFT)) ||
 	    (q->op.etcd.bytes_max > ETCD_RESULT_BYTES_MAX && !q->in_process))
 		return -EINVAL;
@@ -533,8 +535,7 @@ static void handle_request(struct replica *r, struct replica_client *c,
 		rc = client_complete_origin(c, &q->origin);
 	if (rc == 0)
 		rc = check_role(r, c, q);
-	if ((rc == 0 || rc == -EOPNOTSUPP) && !q->local &&
-	    settings_delays_request(r->settings, &q->op))
+	if (rc == 0 && !q->local && settings_delays_request(r->settings, &q->op))
 		rc = RFS_EBUSYLIMIT;
 	if (rc == 0)
 		top_count_request(r->top, c, q);
@@ -576,7 +577,6 @@ static void handle_keep_alive(struct replica *r, struct replica_client *c, uint6
 	if (!reply.expired)
 		renew_session(r, c, session);
 	if (!reply.expired && client_caller(c).id != 0 && !core_is_mid_entry(r->core) &&
-	    outline_version(core_outline(r->core)) >= FS_VERSION_0_2 &&
 	    outline_session_caller(core_outline(r->core), session) == 0)
 		changes_add_session_owner(r->changes, session, client_caller(c));
 	client_send(c, &(struct wire_message){.type = FRAME_KEEP_ALIVE_REPLY,

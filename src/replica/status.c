@@ -293,7 +293,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 
 	st->protocol_version = outline_version(core_outline(r->core));
 	st->protocol_version_max = o->protocol_version_max;
-	st->lists_mounts = st->answers_top = st->sends_deltas = true;
+	st->lists_mounts = st->answers_top = st->sends_deltas = true; /* clients of release 1.3.0 check these */
 	st->accepts_plain = o->accepts_plain;
 	st->is_restricted = outline_is_restricted(core_outline(r->core));
 	st->election_min_ms = o->raft.election_min_ms;

@@ -97,7 +97,7 @@ static void keep_talking(struct replica *r)
 	flush_raft(r);
 }
 
-/* The report about disk space serves as the keep-alive: every release accepts it, and it names no term. */
+/* The report about disk space serves as the keep-alive: it names no term. */
 static void send_keep_alives(struct replica *r)
 {
 	raft_id ids[PEER_KEEP_ALIVES_MAX];

@@ -41,19 +41,6 @@
 #define ROSTER_EPHEMERAL_S_MIN                                                                     \
 	10u /* a running host contacts the nodes several times in this time */
 
-#define ROSTER_USES_NEED_UPGRADE                                                                   \
-	"--uses and --ephemeral need protocol version 4. Upgrade all nodes, and remove "           \
-	"protocol_version_max from their cluster files"
-#define ROSTER_WITNESS_NEEDS_UPGRADE                                                               \
-	"a witness needs protocol version 5. Upgrade all nodes, and remove "  \
-	"protocol_version_max from their cluster files"
-#define ROSTER_SITES_NEED_UPGRADE                                                                  \
-	"standbys and preferred leaders need protocol version 7. Upgrade all nodes, and remove "   \
-	"protocol_version_max from their cluster files"
-#define ROSTER_NEEDS_UPGRADE                                                                       \
-	"groups and certificates for services need protocol version 3. Upgrade all nodes, "        \
-	"and remove protocol_version_max from their cluster files"
-
 struct roster_host {
 	char name[CERT_WORD_MAX + 1];
 	enum cert_role role;

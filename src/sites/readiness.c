@@ -9,7 +9,6 @@
 #include "../base/text.h"
 #include "../client/health/standbys.h"
 #include "../cluster/mount_list.h"
-#include "../model/features.h"
 #include "../status/facts.h"
 #include "../tls/host_files.h"
 
@@ -76,8 +75,6 @@ static void check_standby(struct readiness *r, const struct view *v, const struc
 
 	if (n->answer == NULL)
 		fault = "does not respond to this host, so a takeover would not make it a voter";
-	else if (n->answer->protocol_version_max < FEATURE_STANDBYS)
-		fault = "does not support a takeover. Upgrade it";
 	else if (standbys_check_fitness(v, n->id, &why) != 0)
 		fault = why.msg;
 	buf_printf(&text, "standby ");

@@ -85,7 +85,7 @@ int takeover_plan(struct cluster *c, struct takeover *t, struct failure *f)
 	if (why.code == 0)
 		return 0;
 	if (t->chosen == NULL)
-		return failure_set(f, why.code == RFS_EVERSION ? -EOPNOTSUPP : why.code,
+		return failure_set(f, why.code,
 		                   "nothing was changed, because %s. Run 'raftctl doctor'",
 		                   why.msg);
 	return failure_set(f, -EBUSY,

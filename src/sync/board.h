@@ -18,9 +18,9 @@
 
 #define SYNC_REPORT ".report"
 #define SYNC_ALIVE  ".alive"
-/* A host whose test fails rewrites .turn, but not .shortlist. So does an agent of release 1.1.0 that takes a slot. The
- * shortlist is then outdated, and its next reader renews it from all reports. The host with the last update slot also
- * reads all reports, and so detects the end of the rollout. */
+/* A host whose test fails rewrites .turn, but not .shortlist. The shortlist is then outdated, and its next reader
+ * renews it from all reports. The host with the last update slot also reads all reports, and so detects the end of the
+ * rollout. */
 #define SYNC_TURN      ".turn"
 #define SYNC_SHORTLIST ".shortlist"
 #define SYNC_HOSTS_MAX 8192u

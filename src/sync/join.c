@@ -48,15 +48,11 @@ static bool is_shown_running(const struct sync_member *m)
 	       m->self->alive.owner == client_session(m->s->cluster->client);
 }
 
-/* Write the file HOST.alive, which shows other hosts that this host is running. The file contains `instance`, the
- * random id of this host's local directory. Only agents of release 1.1.0 need that content: they compare it with their
- * own id. */
-static int write_alive_file(const struct sync_member *m, uint64_t instance)
+/* Write the file HOST.alive, which shows other hosts that this host is running. */
+static int write_alive_file(const struct sync_member *m)
 {
-	char *path = sync_board_path(m->s->key, m->name, SYNC_ALIVE), text[24];
-	const int len = snprintf(text, sizeof(text), "%" PRIu64 "\n", instance);
-	struct fs_op put = {FS_OP_PUT, FS_F_OWNED | FS_F_IF_VERSION,
-	                    .put = {fs_str_of(path), text, (uint32_t)len}};
+	char *path = sync_board_path(m->s->key, m->name, SYNC_ALIVE);
+	struct fs_op put = {FS_OP_PUT, FS_F_OWNED | FS_F_IF_VERSION, .put.path = fs_str_of(path)};
 	struct fs_result old;
 	int rc = cluster_ask(m->s->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
 	                     &old);
@@ -162,7 +158,7 @@ int sync_join(struct sync_member *m, struct sync_local *l, enum sync_scope scope
 	if (rc == 0 && !is_shown_running(m) && m->self != NULL && sync_host_is_up(m->self))
 		rc = ask_name_owner(m);
 	if (rc == 0 && (!is_shown_running(m) || m->self->alive.mtime_ns == QUESTION_NS)) {
-		rc = write_alive_file(m, r->instance);
+		rc = write_alive_file(m);
 		rc = rc == 0 ? read_board(m, r, scope) : rc;
 	}
 	if (rc != 0 || !is_shown_running(m))

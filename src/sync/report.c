@@ -107,19 +107,14 @@ static void put_line(struct buf *b, const struct line *l, const char *member)
 	}
 }
 
-/* Agents of release 1.1.0 ignore the line "health" of a report. They must still recognize a host whose service fails,
- * or they would wait for that host. So this function also writes r->symptom to the line "problem", which those agents
- * do read. */
 void sync_report_put(struct buf *b, const struct sync_report *r)
 {
-	const bool shows_symptom = r->problem[0] == '\0' && r->health != SYNC_STOPPED;
-
 	buf_printf(b, FIRST_LINE);
 	for (const struct line *l = lines; l < LINES_END; l++)
 		put_line(b, l, (const char *)r + l->offset);
 	for (const struct sync_failure *f = r->failures; f < r->failures + r->n_failures; f++)
 		buf_printf(b, "failure %" PRIu64 " %" PRIu64 " %s\n", f->id, f->index, f->message);
-	buf_printf(b, "problem %s" LAST_LINE, shows_symptom ? r->symptom : r->problem);
+	buf_printf(b, "problem %s" LAST_LINE, r->problem);
 }
 
 static bool take_word(char **rest, const char *word)
@@ -185,7 +180,7 @@ bool sync_report_parse(struct fs_str text, struct sync_report *r)
 	while (ok && rest != NULL)
 		ok = parse_line(strsep(&rest, "\n"), r);
 	free(copy);
-	if (strcmp(r->problem, r->symptom) == 0)
+	if (strcmp(r->problem, r->symptom) == 0) /* as releases 1.2.0 and 1.3.0 write it */
 		r->problem[0] = '\0';
 	if (r->health > SYNC_STOPPED)
 		r->health = SYNC_SICK;

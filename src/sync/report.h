@@ -61,7 +61,6 @@ struct sync_report {
 	/* Why the host cannot get the version that it should load; "": no problem. */
 	char problem[SYNC_MESSAGE_BYTES];
 
-	/* Release 1.1.0 ignores the remaining fields of this struct. */
 	/* Not 0: if this host is SYNC_BROKEN, or goes down during a test, it keeps its update slot until its service
 	 * works again. Reports of release 1.1.0 have 0 here. */
 	uint64_t keeps_turn;

@@ -7,7 +7,7 @@
 #include "rules.h"
 
 /* Whether the host holds an update slot. A host that is testing or broken keeps its slot even while it is down. The
- * exception is a host that runs release 1.1.0 (keeps_turn == 0): it holds a slot only while it is up and testing.
+ * exception is a report that release 1.1.0 wrote (keeps_turn == 0): its host holds a slot only while it is up and testing.
  * Without this exception, a stale status report from such a host could block a rollout. */
 static inline bool sync_host_uses_turn(const struct sync_host *h)
 {

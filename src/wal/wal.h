@@ -104,8 +104,7 @@ void wal_set_state(struct wal *w, raft_term term, raft_id vote, uint64_t epoch);
  * next wal_open() returns this index. The hard state is written again together with it, so
  * wal_poll() may report the last wal_set_state() as durable a second time. */
 void wal_set_commit(struct wal *w, raft_index commit);
-/* Let the records of later wal_append() calls say that the entries up to `commit` are committed. This costs no write.
- * Releases before FEATURE_ANCESTRY cannot read such records. */
+/* Let the records of later wal_append() calls say that the entries up to `commit` are committed. This costs no write. */
 void wal_note_commit(struct wal *w, raft_index commit);
 
 enum wal_probe {

@@ -44,20 +44,19 @@ struct wire_hello {
 	uint32_t client_role;
 	char client_name[WIRE_TEXT_MAX];
 	char api_address[WIRE_TEXT_MAX]; /* "host:port" where the sender serves etcd's API, or "" */
-	/* The newest protocol version of the sender's program, whatever protocol_version_max says.
-	 * 0: the program is older than version 3. */
+	/* The newest protocol version of the sender's program, whatever protocol_version_max says. */
 	uint32_t version_known;
 	uint64_t client_id; /* with client_role: see struct fs_caller */
 	/* With client_role: the client's name as an author. Otherwise, without TLS: the sender's
-	 * host name. "": the program is older than version 3. */
+	 * host name. */
 	char author[WIRE_AUTHOR_BYTES];
 	/* The run of a node (src/replica/agreement/runs.h). As a client, a node that looks for its original
-	 * sends another random number. 0: another client, or a program older than version 4. */
+	 * sends another random number. 0: another client. */
 	uint64_t run;
 	/* Of a node that has the key of the authority (src/tls/voter_proof.h); otherwise "". */
 	char voter_proof[WIRE_PROOF_MAX];
 	bool is_witness; /* the sender says so; with TLS, only its certificate counts */
-	bool paces;      /* the sender knows link/pacer.h, as all releases since 1.1.0 do */
+	bool paces;      /* always true; without it, release 1.3.0 would not use link/pacer.h */
 	const void *introductions; /* from a node's roster (src/roster/introductions.h) */
 	uint32_t introductions_len;
 };
@@ -75,7 +74,7 @@ struct wire_hello_reply {
 	uint64_t node_id, incarnation;
 	int code;
 	char text[WIRE_TEXT_MAX];
-	uint32_t version_known; /* as in struct wire_hello */
+	uint32_t version_known; /* as in struct wire_hello; 0 in a refusal by release 1.3.0 or older */
 	/* The node's roster, and whether it lacks the key of the connecting program: see
 	 * net/revocation.h. Zeros: the node has no roster, or the connection does not use TLS. */
 	uint64_t roster_generation, roster_version;
@@ -94,8 +93,8 @@ struct wire_fingerprint {
 	uint64_t term_id; /* tells two terms with the number `pos.term` apart; 0: not known */
 };
 
-/* A client's request for a node's status. Since FS_VERSION_0_3, the node also checks the states that the
- * client has seen (src/client/seen.h). Older nodes ignore all but `id`. */
+/* A client's request for a node's status. The node also checks the states that the client has seen
+ * (src/client/seen.h). */
 enum wire_seen_kind {
 	WIRE_SEEN_OWN,       /* the newest state in a node's message to this client */
 	WIRE_SEEN_ELSEWHERE, /* the state of a saved copy, or what another client has seen */
@@ -116,7 +115,7 @@ enum wire_seen_verdict {
 	WIRE_SEEN_LOST = 3,    /* one of the last two, although a majority has confirmed the node's state */
 };
 
-/* What a mount asks for besides the result of a read, since FS_VERSION_0_2. The leader may grant less. */
+/* What a mount asks for besides the result of a read. The leader may grant less. */
 #define WIRE_SIBLINGS_MAX 16u
 struct wire_prefetch {
 	uint64_t dir, after; /* the names of this directory after this cookie; dir 0: none */
@@ -124,7 +123,6 @@ struct wire_prefetch {
 	bool is_listed;          /* a program has listed the directory */
 	uint32_t file_bytes_max; /* also the contents of files up to this size; 0: of none */
 	uint32_t bytes_max;      /* of all contents together */
-	/* Since FEATURE_TREE_PREFETCH: */
 	uint32_t listed_names_max; /* also the listings of granted directories, with this many names in all */
 	/* After the last name of `dir`, the batch continues with these directories. */
 	uint64_t siblings[WIRE_SIBLINGS_MAX];
@@ -145,7 +143,7 @@ struct wire_lease {
 	 * renewal. */
 	uint64_t asked_ms, hits, misses;
 	struct wire_prefetch prefetch;
-	uint32_t version; /* the protocol version that the mount uses; 0: one before FS_VERSION_1_3 */
+	uint32_t version; /* the protocol version that the mount uses; a leader of release 1.3.0 needs it */
 };
 
 /* What the leader grants in a reply. Grants and revocations for one lease are numbered together. */
@@ -160,7 +158,7 @@ struct wire_grant {
 	uint32_t entries_len;
 	uint64_t next_after; /* the cookie at which a further wire_prefetch continues; 0: the end */
 	uint32_t pause_ms;   /* FS_OP_RENEW: this reader gets no lease for so long */
-	/* After a change of the regular file in the result, since FS_VERSION_1_3: the version that the file had just
+	/* After a change of the regular file in the result: the version that the file had just
 	 * before. 0: not known. */
 	uint64_t previous_version;
 	const void *listings; /* for wire_prefetch: see object_listing_put() */
@@ -198,14 +196,13 @@ struct wire_request {
 	const void *op_bytes;
 	uint32_t op_len;
 	struct wire_lease lease;
-	/* Since FS_VERSION_0_2, and only `caller`, `has_uid`, `uid`, `author` and, since FS_VERSION_0_3, `source`. Only a node may name
+	/* Only `caller`, `has_uid`, `uid`, `author` and `source` are sent. Only a node may name
 	 * a caller or an author; otherwise both are those of the connection. */
 	struct store_origin origin;
-	/* Since FS_VERSION_0_2: the client caches the results of local reads, and has seen the state
-	 * at min_index. From now on, its replies may have `changed`, and a grant without a serial.
-	 * A node of release 0.4.0 sends neither. */
+	/* The client caches the results of local reads, and has seen the state
+	 * at min_index. From now on, its replies may have `changed`, and a grant without a serial. */
 	bool caches_local;
-	/* For FS_OP_READ at a node with wire_status.sends_deltas: a summary of what the client has of that range
+	/* For FS_OP_READ: a summary of what the client has of that range
 	 * (model/delta.h). If the result's `value` is not 0, its data is a delta for so many bytes. */
 	const void *summary;
 	uint32_t summary_len;
@@ -317,7 +314,7 @@ struct wire_link {
 	uint32_t idle_kbit_s;   /* between followers, while the leader's links are slow; otherwise 0 */
 };
 
-/* A node's report about its health. Since release 1.0.0, it is part of each comparison and status. */
+/* A node's report about its health. It is part of each comparison and status. */
 #define WIRE_CONTACTS_MAX 16u
 struct wire_health {
 	uint64_t id;
@@ -328,7 +325,7 @@ struct wire_health {
 	bool disk_hangs, is_damaged, is_diverged, is_rolled_back, needs_witness;
 	struct wire_contact contacts[WIRE_CONTACTS_MAX];
 	size_t n_contacts;
-	struct wire_link links[WIRE_CONTACTS_MAX]; /* since release 1.1.0; good links are left out */
+	struct wire_link links[WIRE_CONTACTS_MAX]; /* good links are left out */
 	size_t n_links;
 	uint64_t behind_ms; /* of a standby, as in struct wire_member; 0: not known */
 	bool is_lag_estimate;
@@ -574,13 +571,13 @@ enum wire_admin_kind {
 	/* nothing. Any node answers any role; `roster` of the reply is a list of struct wire_mount. */
 	WIRE_ADMIN_MOUNTS = 20,
 
-	/* Since FS_VERSION_1_1 (src/replica/sites/): */
+	/* See src/replica/sites/: */
 	WIRE_ADMIN_SWITCH = 21, /* members: they become the voters, and all others become standbys */
 	WIRE_ADMIN_PREFER = 22, /* members: the preferred leaders */
 	/* members term is_forced. The receiving standby continues without the voters. `members`: the standbys that answer. */
 	WIRE_ADMIN_TAKE_OVER = 23,
 
-	/* Since release 1.2.0, with any protocol version (src/roster/split.h): */
+	/* See src/roster/split.h: */
 	WIRE_ADMIN_SPLIT_LOST = 30,    /* members */
 	WIRE_ADMIN_SPLIT_MERGED = 31,  /* epoch newest common */
 	WIRE_ADMIN_SPLIT_DISCARD = 32, /* member epoch newest */
@@ -616,7 +613,7 @@ struct wire_admin {
 	bool is_forced; /* TAKE_OVER: even if the receiver follows a leader */
 	raft_index epoch, common; /* as in struct split_changes */
 	struct raft_pos newest;
-	bool uses_nonce;         /* false before release 1.2.0 */
+	bool uses_nonce;         /* always true; without it, release 1.3.0 would ignore the nonce */
 	struct wire_nonce nonce; /* the last one that a reply to this request has carried */
 };
 
@@ -711,7 +708,7 @@ struct wire_snapshot_ack {
 	enum wire_snapshot_state state;
 	bool sync; /* the sender must continue at `next`, even if it has sent later chunks */
 	/* Node `from` has a damaged store, and needs a snapshot of an entry after `next`. The message is
-	 * about no snapshot, so older releases ignore it. */
+	 * about no snapshot. */
 	bool is_damaged;
 };
 
@@ -770,7 +767,7 @@ struct wire_events {
 struct wire_room {
 	uint64_t node_id;
 	uint32_t room; /* 1 to 3, see above */
-	/* Since FS_VERSION_0_3: how long a sync of the log takes; 0: this message does not say. */
+	/* How long a sync of the log takes; 0: this message does not say. */
 	uint32_t sync_us;
 	int disk_error; /* the disk fails with this error; 0: this message does not say */
 	uint64_t lacking_bytes; /* so much must be freed for new data; 0: nothing, or not known */
@@ -787,7 +784,7 @@ struct wire_address {
 	char address[WIRE_TEXT_MAX];
 };
 
-/* Since FS_VERSION_0_2, a node regularly tells the other members where it listens, and where it has
+/* A node regularly tells the other members where it listens, and where it has
  * reached each of them (src/replica/members/addresses.h). */
 struct wire_addresses {
 	char own[WIRE_TEXT_MAX];
@@ -800,7 +797,7 @@ struct wire_incarnation {
 	uint64_t id, incarnation;
 };
 
-/* Since FS_VERSION_0_3, a node regularly sends this to the other members (src/replica/agreement/comparison.h). */
+/* A node regularly sends this to the other members (src/replica/agreement/comparison.h). */
 struct wire_comparison {
 	/* The sender's number for the receiver's present connection, and the latest such number that
 	 * it has received. A message with the right `echo` is newer than that connection. */
@@ -821,7 +818,7 @@ struct wire_comparison {
 
 	struct wire_health health; /* the sender's; id 0: its release sends none */
 
-	/* Since release 1.2.0: those that the sender knows (src/replica/members/incarnations.h). */
+	/* Those that the sender knows (src/replica/members/incarnations.h). */
 	struct wire_incarnation voters[WIRE_MEMBERS_MAX];
 	size_t n_voters;
 };

@@ -12,7 +12,7 @@
 
 #define WIRE_ADMIN_DIAL_BACK ((enum wire_admin_kind)64)
 
-/* The result codes of a dial-back. Releases up to 1.1.0 refuse the request with a code that is not listed here. */
+/* The result codes of a dial-back. */
 #define DIAL_BACK_REACHED 0
 /* The node that was asked failed to connect, or cannot try at the moment. The message in the reply says which. */
 #define DIAL_BACK_FAILED (-EHOSTUNREACH)

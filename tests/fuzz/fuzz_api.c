@@ -70,7 +70,7 @@ static void parse_as_watches(enum api_format format, const uint8_t *data, size_t
 /* Parse the input, as JSON and as protobuf, as each kind of request. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	parse_as_kv(API_JSON, size % 2 == 0 ? ETCD_PATHS : ETCD_LOOSE, data, size);
+	parse_as_kv(API_JSON, ETCD_LOOSE, data, size);
 	parse_as_watches(API_JSON, data, size);
 	parse_as_kv(API_PROTOBUF, ETCD_EXACT, data, size);
 	parse_as_watches(API_PROTOBUF, data, size);

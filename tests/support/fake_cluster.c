@@ -146,6 +146,10 @@ static void answer(struct fake_conn *c, uint64_t id, const struct fs_result *res
 
 	if (c->net == NULL || c->at->out_of_reach)
 		return;
+	if (f->old_version != 0) {
+		reply.protocol_version = f->old_version;
+		reply.result.index = 1;
+	}
 	if (leader != 0 && res->err != 0 && !n->hides_leader) {
 		reply.leader_id = leader;
 		address_of(fake_node(f, leader), reply.leader_address,

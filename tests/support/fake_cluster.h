@@ -92,6 +92,7 @@ struct fake_cluster {
 	/* the answer to a status request lists the first `n_members` nodes */
 	size_t n_nodes, n_members;
 	uint64_t leader, term; /* leader 0: there is none */
+	uint32_t old_version;  /* not 0: the replies show this protocol version */
 	uint64_t sessions[64]; /* the open sessions */
 	size_t n_sessions, n_opened, n_closed;
 	uint64_t next_session, lowest;

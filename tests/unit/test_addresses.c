@@ -35,7 +35,7 @@ uint64_t core_now_ms(const struct core *c) { return c->now_ms; }
 struct raft_status core_status(const struct core *c) { return (struct raft_status){.conf_index = c->conf_index}; }
 const char *core_address_of(const struct core *c, raft_id id) { return "new:1"; }
 void core_set_address(struct core *c, const char *address) {}
-uint32_t core_version_of(const struct core *c, raft_id id) { return FS_VERSION_0_2; }
+uint32_t core_version_of(const struct core *c, raft_id id) { return FS_VERSION_MAX; }
 void core_send(const struct core *c, raft_id to, const struct wire_message *m) { sent = *m->addresses; }
 size_t incarnations_count(const struct incarnations *in) { return 1; }
 raft_id incarnations_id_at(const struct incarnations *in, size_t i) { return 3; }

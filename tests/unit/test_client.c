@@ -340,6 +340,22 @@ START_TEST(test_a_change_refused_by_all_nodes_is_certainly_not_done)
 }
 END_TEST
 
+START_TEST(test_a_cluster_with_an_old_protocol_version_is_refused_before_any_change)
+{
+	struct got g;
+
+	f->old_version = FS_VERSION_MIN - 1;
+	start(1, 3);
+	(void)(_i == 0 ? put(&g, LONG_MS) : get(&g, LONG_MS));
+	RUN_UNTIL(g.calls == 1);
+	ck_assert_int_eq(g.err, RFS_EVERSION);
+	ck_assert_ptr_nonnull(strstr(info().last_error, "still uses protocol version 8"));
+	ck_assert_uint_eq(f->n_effects, 0);
+	f->old_version = FS_VERSION_MIN;
+	put_and_wait();
+}
+END_TEST
+
 START_TEST(test_the_outcome_of_an_unanswered_change_is_unknown)
 {
 	struct got w, r;
@@ -988,6 +1004,7 @@ static void add_ends(Suite *s)
 
 	tcase_add_test(t, test_without_any_leader_a_deadline_means_certainly_not_done);
 	tcase_add_test(t, test_a_change_refused_by_all_nodes_is_certainly_not_done);
+	tcase_add_loop_test(t, test_a_cluster_with_an_old_protocol_version_is_refused_before_any_change, 0, 2);
 	tcase_add_test(t, test_the_outcome_of_an_unanswered_change_is_unknown);
 	tcase_add_test(t, test_the_outcome_of_a_change_lost_with_its_connection_is_unknown);
 	tcase_add_test(t, test_the_outcome_is_unknown_if_the_leader_changed_meanwhile);

@@ -139,17 +139,17 @@ START_TEST(test_a_node_can_be_held_at_an_older_protocol_version)
 	ck_assert_int_eq(setenv("RAFTFS_TEST_NEXT_VERSION", "1", 1), 0);
 	ck_assert_msg(load(NAMED NODE) == 0, "%s", err.msg);
 	ck_assert_uint_eq(cfg.protocol_version_max, FS_VERSION_TEST);
-	ck_assert_msg(load(NAMED "protocol_version_max = 1\n" NODE) == 0, "%s", err.msg);
-	ck_assert_uint_eq(cfg.protocol_version_max, 1);
-	ck_assert_msg(load(NAMED "protocol_version_max = 2\n" NODE) == 0, "%s", err.msg);
-	ck_assert_uint_eq(cfg.protocol_version_max, 1); /* the number 2 is retired */
+	ck_assert_msg(load(NAMED "protocol_version_max = 9\n" NODE) == 0, "%s", err.msg);
+	ck_assert_uint_eq(cfg.protocol_version_max, 9);
+	refused(NAMED "protocol_version_max = 8\n" NODE, 3, "cluster.protocol_version_max",
+	        "cannot run with protocol version 8. Remove the setting");
 	refused(NAMED "protocol_version_max = 0\n" NODE, 3, "cluster.protocol_version_max",
-	        "must be 1 to 10, but is 0");
-	refused(NAMED "protocol_version_max = 11\n" NODE, 3, "cluster.protocol_version_max",
-	        "must be 1 to 10, but is 11");
+	        "cannot run with protocol version 0");
+	refused(NAMED "protocol_version_max = 12\n" NODE, 3, "cluster.protocol_version_max",
+	        "must be 9 to 11, but is 12");
 	ck_assert_int_eq(unsetenv("RAFTFS_TEST_NEXT_VERSION"), 0);
-	refused(NAMED "protocol_version_max = 10\n" NODE, 3, "cluster.protocol_version_max",
-	        "must be 1 to 9, but is 10");
+	refused(NAMED "protocol_version_max = 11\n" NODE, 3, "cluster.protocol_version_max",
+	        "must be 9 to 10, but is 11");
 	refused(NAMED "protocol_version_max = \"1\"\n" NODE, 3, "cluster.protocol_version_max",
 	        "whole number");
 }

@@ -6,10 +6,10 @@
 #include <unistd.h>
 #include "../../src/base/mem.h"
 #include "../../src/cluster/old_hosts.h"
-#include "../../src/cluster/old_protocol.h"
 #include "../../src/datadir/paths.h"
 #include "../../src/doctor/diagnose/diagnose.h"
 #include "../../src/doctor/gather/gather.h"
+#include "../support/own_reports.h"
 
 #define NODES                  3
 #define SET_TEXT(field, value) (void)snprintf(field, sizeof(field), "%s", value)
@@ -130,6 +130,7 @@ static void run(void)
 {
 	report_clear(&report);
 	buf_clear(&text);
+	survey_derive_reports(&survey);
 	diagnose(f, &report);
 	report_put_text(&report, &text);
 	check_each_finding_has_a_way_out();
@@ -293,11 +294,11 @@ START_TEST(test_a_recovery_counts_the_voters_that_only_its_own_node_knows)
 
 	set_nodes("-s+");
 	survey.nodes[2].status.members[1].learner = true;
-	ck_assert_int_eq(refusal_of_recovery(&survey, 1, &(struct rfs_err){0}), 0);
-	ck_assert_int_eq(refusal_of_offline_recovery(&survey, 1, voters, 3, &(struct rfs_err){0}),
+	ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&survey), 1, &(struct rfs_err){0}), 0);
+	ck_assert_int_eq(refusal_of_offline_recovery(survey_derive_reports(&survey), 1, voters, 3, &(struct rfs_err){0}),
 	                 -EBUSY);
 	set_nodes("-sc");
-	ck_assert_int_eq(refusal_of_offline_recovery(&survey, 1, voters, 3, &(struct rfs_err){0}),
+	ck_assert_int_eq(refusal_of_offline_recovery(survey_derive_reports(&survey), 1, voters, 3, &(struct rfs_err){0}),
 	                 0);
 }
 END_TEST
@@ -311,7 +312,7 @@ START_TEST(test_a_node_that_accepts_connections_is_not_lost)
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		set_nodes(rows[i].states);
-		ck_assert_int_eq(refusal_of_recovery(&survey, 1, &(struct rfs_err){0}),
+		ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&survey), 1, &(struct rfs_err){0}),
 		                 rows[i].refusal);
 		run();
 		ASSERT(!says("raftctl recover"));
@@ -494,19 +495,6 @@ START_TEST(test_only_whole_lines_of_the_status_of_a_mount_count)
 	ASSERT(report.n_problems == 0 && report.n_warnings == 0 && !says("saved copy"));
 	set_mount_status("leader: none");
 	expect_one_problem("cannot reach a leader", ".raft/status");
-}
-END_TEST
-
-START_TEST(test_an_old_protocol_is_blamed_on_the_release_the_setting_or_an_absent_node)
-{
-	set_nodes("+L-");
-	survey.nodes[0].status.protocol_version_max = FS_VERSION_0_2;
-	survey.nodes[1].status.protocol_version_max = FS_VERSION_0_2;
-	SET_TEXT(survey.nodes[1].status.version, "0.2.0");
-	old_protocol_explain(&survey, &text);
-	ASSERT(says("Node 1 has protocol_version_max = 3") && !says("Node 1 runs"));
-	ASSERT(says("Node 2 runs the older release 0.2.0") && !says("Node 2 has"));
-	ASSERT(says("Node 3 does not respond"));
 }
 END_TEST
 
@@ -1124,8 +1112,6 @@ int main(void)
 	tcase_add_test(tc, test_a_learner_ahead_of_rolled_back_voters_is_recovered);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
 	tcase_add_test(tc, test_only_whole_lines_of_the_status_of_a_mount_count);
-	tcase_add_test(tc,
-	               test_an_old_protocol_is_blamed_on_the_release_the_setting_or_an_absent_node);
 	tcase_add_test(tc, test_a_clock_offset_is_shown_then_a_warning_then_a_problem);
 	tcase_add_test(tc, test_only_a_node_that_can_lead_skews_file_times);
 	tcase_add_test(tc, test_slow_replies_and_impossible_dates_cause_no_clock_warning);

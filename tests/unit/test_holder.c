@@ -2,7 +2,6 @@
 #include <check.h>
 #include "../../src/client/client_priv.h"
 #include "../../src/client/holder.h"
-#include "../../src/model/features.h"
 
 #define SESSION_MS 10000u
 #define START_MS   1000u
@@ -19,7 +18,6 @@ static struct holder holder;
 static struct call calls[16];
 static size_t n_calls;
 static uint64_t now_ms;
-static uint32_t version;
 
 /* Stubs for the client. */
 static const struct client_opts opts = {.session_timeout_ms = SESSION_MS};
@@ -31,7 +29,6 @@ static uint64_t get_time(void *ctx) { return now_ms * 1000; }
 static uint64_t get_random(void *ctx) { return 7; }
 const struct client_opts *client_get_opts(const struct client *c) { return &opts; }
 uint64_t client_session(const struct client *c) { return 3; }
-uint32_t client_protocol_version(const struct client *c) { return version; }
 uint64_t client_slack_ms(const struct client *c) { return 10 * SESSION_MS; }
 void client_cancel(struct client_req *r) {}
 void client_abandon_lock(struct client_req *r) {}
@@ -60,7 +57,6 @@ static void set_up(void)
 	client.core.shell = (struct client_shell){.exact_us = get_time, .random = get_random};
 	holder = (struct holder){&client, "lock", .ino = 5, .timeout_ms = SESSION_MS};
 	now_ms = START_MS;
-	version = FEATURE_EARLY_RENEWALS;
 	n_calls = 0;
 	(void)holder_begin(&holder);
 	for (size_t i = 0; i < n_calls; i++) {
@@ -100,13 +96,6 @@ START_TEST(test_a_renewal_after_the_deadline_is_an_ordinary_read)
 }
 END_TEST
 
-START_TEST(test_an_older_cluster_gets_only_ordinary_reads)
-{
-	version = FS_VERSION_1_2;
-	ck_assert_uint_eq(renew_at(START_MS + 3000)->op.flags, 0);
-}
-END_TEST
-
 int main(void)
 {
 	Suite *s = suite_create("holder");
@@ -117,7 +106,6 @@ int main(void)
 	tcase_add_checked_fixture(t, set_up, NULL);
 	tcase_add_loop_test(t, test_an_early_renewal_counts_only_before_the_deadline, 0, 2);
 	tcase_add_test(t, test_a_renewal_after_the_deadline_is_an_ordinary_read);
-	tcase_add_test(t, test_an_older_cluster_gets_only_ordinary_reads);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);

@@ -9,6 +9,7 @@
 #include "../../src/raftctl/core/layout.h"
 #include "../../src/cluster/mount_list.h"
 #include "../../src/replica/clients/mount_table.h"
+#include "../support/own_reports.h"
 
 static struct mount_table *nodes[2];
 static struct roster roster;
@@ -152,7 +153,6 @@ START_TEST(test_the_status_of_a_diverged_node_that_answers_alone)
 
 	s.nodes[0].at.id = st->node_id = 1;
 	s.nodes[0].reachable = st->is_diverged = true;
-	st->protocol_version = FS_VERSION_0_3;
 	st->last = st->n_members = 1;
 	st->members[0] = (struct wire_member){.id = 1, .name = "web", .clone_at = "10.0.0.13"};
 	roster_add_host(&roster, &(struct roster_host){.name = "web", .key = "web"});
@@ -160,7 +160,7 @@ START_TEST(test_the_status_of_a_diverged_node_that_answers_alone)
 	report(0, 0, "web", "/mnt", WIRE_MOUNT_STALE, 0);
 	ck_assert_uint_eq(fetch(NULL, 0), 2);
 	buf_clear(&text);
-	verdict_begin(&v, &s);
+	verdict_begin(&v, survey_derive_reports(&s));
 	host_table_judge_mounts(&s, &list, &v);
 	host_table_put(&s, &list, false, &text);
 	verdict_put_text(&v, &text);

@@ -208,47 +208,47 @@ static void expect_version(uint32_t version)
 START_TEST(test_each_side_can_be_limited_to_an_older_version)
 {
 	expect_version(WIRE_VERSION_MAX);
-	bed.dialler.hello.version_max = bed.node.hello.version_max = 3;
-	expect_version(3);
-	bed.dialler.hello.version_max = 1;
-	expect_version(1);
-	bed.dialler.hello.version_max = 3;
-	bed.node.hello.version_max = 1;
-	expect_version(1);
-	bed.dialler.hello.version_max = 1;
-	expect_version(1);
+	bed.dialler.hello.version_max = bed.node.hello.version_max = 10;
+	expect_version(10);
+	bed.dialler.hello.version_max = 9;
+	expect_version(9);
+	bed.dialler.hello.version_max = 10;
+	bed.node.hello.version_max = 9;
+	expect_version(9);
+	bed.dialler.hello.version_max = 9;
+	expect_version(9);
 }
 END_TEST
 
 START_TEST(test_a_node_that_does_not_support_the_clusters_version_is_refused)
 {
-	bed.node.peer_version_min = bed.node.hello.version_max = 3;
-	bed.dialler.hello.version_max = 1;
+	bed.node.peer_version_min = bed.node.hello.version_max = 10;
+	bed.dialler.hello.version_max = 9;
 	bed.dialler.hello.node_id = 2;
 	expect_refusal(
 	        0, RFS_EVERSION,
-	        "the cluster uses protocol version 3, the connecting program supports 1 to 1");
-	bed.dialler.hello.version_max = 3;
-	expect_version(3);
-	bed.dialler.hello.version_max = 1;
+	        "the cluster uses protocol version 10, the connecting program supports 9 to 9");
+	bed.dialler.hello.version_max = 10;
+	expect_version(10);
+	bed.dialler.hello.version_max = 9;
 	bed.dialler.hello.node_id = 0;
 	/* Unlike a node, a client need not support the cluster's protocol version. */
-	expect_version(1);
+	expect_version(9);
 }
 END_TEST
 
 START_TEST(test_a_node_refuses_peers_that_do_not_support_its_clusters_version)
 {
-	bed.node.hello.version_max = 1;
+	bed.node.hello.version_max = 9;
 	bed.dialler.hello.node_id = 2;
-	bed.dialler.peer_version_min = bed.dialler.hello.version_max = 3;
+	bed.dialler.peer_version_min = bed.dialler.hello.version_max = 10;
 	expect_refusal(
 	        1, RFS_EVERSION,
-	        "this node supports protocol versions 1 to 1, the connecting program 3 to 3");
+	        "this node supports protocol versions 9 to 9, the connecting program 10 to 10");
 }
 END_TEST
 
-/* Send a hello as release 0.1.0 does, and return the code of the answer. */
+/* Send a hello as an old or pinned program does, and return the code of the answer. */
 static int greet_as_old_program(uint64_t node_id, uint32_t version_max)
 {
 	struct wire_hello h = {1, version_max, "demo", node_id, .incarnation = node_id};
@@ -261,19 +261,19 @@ static int greet_as_old_program(uint64_t node_id, uint32_t version_max)
 	(void)raw_read(fd, &b, FRAME_HEADER_BYTES + 1);
 	r = decode_reply(&(struct frame){FRAME_HELLO_REPLY, b.data + FRAME_HEADER_BYTES,
 	                                 (uint32_t)b.len - FRAME_HEADER_BYTES});
-	ck_assert(r.code == 0 || strstr(r.text, "upgrade all nodes, mounts and raftctl") != NULL);
+	ck_assert(r.code == 0 || strstr(r.text, "runs a release before raftfs 1.3.0") != NULL);
 	close(fd);
 	return r.code;
 }
 
-START_TEST(test_programs_of_the_first_release_are_told_to_upgrade)
+START_TEST(test_only_the_release_before_this_one_is_accepted)
 {
-	ck_assert_int_eq(greet_as_old_program(0, 2), RFS_EVERSION);
-	ck_assert_int_eq(greet_as_old_program(2, 2), RFS_EVERSION);
-	ck_assert_int_eq(greet_as_old_program(2, 1), 0);
-	bed.node.was_migrated = true;
-	ck_assert_int_eq(greet_as_old_program(2, 1), RFS_EVERSION);
-	ck_assert_int_eq(greet_as_old_program(0, 1), 0);
+	for (uint32_t version = 1; version <= WIRE_VERSION_MIN; version++) {
+		const int expected = version < WIRE_VERSION_MIN ? RFS_EVERSION : 0;
+
+		ck_assert_int_eq(greet_as_old_program(0, version), expected);
+		ck_assert_int_eq(greet_as_old_program(2, version), expected);
+	}
 }
 END_TEST
 
@@ -300,7 +300,7 @@ static void expect_judgement(const struct wire_hello_reply *r, uint64_t to_node,
 
 START_TEST(test_the_connecting_side_checks_the_hello_reply)
 {
-	struct wire_hello_reply good = {1, "demo", 3, .incarnation = 33}, r = good;
+	struct wire_hello_reply good = {WIRE_VERSION_MIN, "demo", 3, .incarnation = 33}, r = good;
 
 	expect_judgement(&r, 3, 0, "");
 	expect_judgement(&r, 0, 0, "");
@@ -308,8 +308,12 @@ START_TEST(test_the_connecting_side_checks_the_hello_reply)
 	memcpy(r.cluster, "other", 6);
 	expect_judgement(&r, 3, RFS_EIDENTITY, "belongs to cluster \"other\", not \"demo\"");
 	r = good;
-	r.version = 10;
-	expect_judgement(&r, 3, RFS_EVERSION, "version 10");
+	r.version = 11;
+	expect_judgement(&r, 3, RFS_EVERSION, "version 11");
+	r.version = 8;
+	expect_judgement(&r, 3, RFS_EVERSION, "version 8");
+	r.code = RFS_EVERSION;
+	expect_judgement(&r, 3, RFS_EVERSION, "the node runs a release before raftfs 1.3.0");
 	r = good;
 	r.code = -EPERM;
 	memcpy(r.text, "not\x1b[31myou", 12);
@@ -461,7 +465,7 @@ int main(void)
 	tcase_add_test(t, test_a_second_node_of_the_same_id_is_refused);
 	tcase_add_test(t, test_without_a_common_version_the_connection_is_refused_with_a_reason);
 	tcase_add_test(t, test_the_highest_common_version_is_chosen);
-	tcase_add_test(t, test_programs_of_the_first_release_are_told_to_upgrade);
+	tcase_add_test(t, test_only_the_release_before_this_one_is_accepted);
 	tcase_add_test(t, test_each_side_can_be_limited_to_an_older_version);
 	tcase_add_test(t, test_a_node_that_does_not_support_the_clusters_version_is_refused);
 	tcase_add_test(t, test_a_node_refuses_peers_that_do_not_support_its_clusters_version);

@@ -102,7 +102,7 @@ END_TEST
 
 START_TEST(test_frames_that_arrive_byte_by_byte_are_accepted)
 {
-	struct wire_hello h = {.version_min = 1, .version_max = 1, .cluster = "demo"};
+	struct wire_hello h = {WIRE_VERSION_MIN, WIRE_VERSION_MAX, .cluster = "demo"};
 	struct end *a = &bed.accepted[0];
 	int fd = raw_connect();
 
@@ -121,7 +121,7 @@ END_TEST
 
 START_TEST(test_frames_sent_right_after_the_hello_are_accepted)
 {
-	struct wire_hello h = {.version_min = 1, .version_max = 1, .cluster = "demo"};
+	struct wire_hello h = {WIRE_VERSION_MIN, WIRE_VERSION_MAX, .cluster = "demo"};
 	struct end *a = &bed.accepted[0];
 	int fd = raw_connect();
 

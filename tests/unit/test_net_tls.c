@@ -156,7 +156,7 @@ START_TEST(test_a_client_without_tls_gets_only_a_refusal)
 	struct frame f;
 	size_t used;
 	int fd = raw_connect();
-	struct wire_hello h = {.version_min = 1, .version_max = 1, .cluster = "demo"};
+	struct wire_hello h = {WIRE_VERSION_MIN, WIRE_VERSION_MAX, .cluster = "demo"};
 
 	wire_put(&b, FRAME_HELLO, &h);
 	raw_send_buf(fd, &b);
@@ -248,7 +248,7 @@ END_TEST
 static struct tls_stream *hand_stream(struct tls_context *t, int fd, size_t cut, size_t *said)
 {
 	struct tls_stream *s = tls_stream_new(t, false);
-	struct wire_hello h = {.version_min = 1, .version_max = 1, .cluster = "demo"};
+	struct wire_hello h = {WIRE_VERSION_MIN, WIRE_VERSION_MAX, .cluster = "demo"};
 	struct buf plain, in;
 	struct rfs_err err;
 	bool greeted = false;

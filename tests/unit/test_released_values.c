@@ -33,7 +33,7 @@ static struct wire_health *reset_survey(void)
 		                                 .leader_id = 1,
 		                                 .n_members = NODES,
 		                                 .n_reports = 1,
-		                                 .protocol_version = FS_VERSION_1_0};
+		                                 .protocol_version = FS_VERSION_MAX};
 		*report = (struct wire_health){.id = id, .term = 1, .leader_id = 1};
 		for (raft_id peer = 1; peer <= NODES; peer++) {
 			n->status.members[peer - 1] = (struct wire_member){.id = peer, .up = true};

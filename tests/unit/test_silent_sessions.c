@@ -43,7 +43,6 @@ bool store_session_caches(const struct store *s, uint64_t id) { return false; }
 bool store_session_has_client(const struct store *s, uint64_t id) { return false; }
 uint64_t store_session_timeout_ms(const struct store *s, uint64_t id) { return TIMEOUT_MS; }
 uint64_t store_session_of_lease(const struct store *s, uint64_t lease) { return 0; }
-uint32_t store_version(const struct store *s) { return FS_VERSION_MAX; }
 /* clang-format on */
 /* NOLINTEND(misc-unused-parameters) */
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include "../../src/client/health/refusals.h"
 #include "../../src/client/health/standbys.h"
+#include "../support/own_reports.h"
 
 static struct survey survey;
 
@@ -13,8 +14,7 @@ static void set_up(void)
 	struct wire_status st = {.term = 1,
 	                         .last = 100,
 	                         .last_term = 1,
-	                         .n_members = 6,
-	                         .protocol_version_max = FS_VERSION_MAX};
+	                         .n_members = 6};
 
 	survey.n = st.n_members;
 	survey.answered = true;
@@ -41,17 +41,17 @@ START_TEST(test_the_newest_intact_standby_takes_over)
 	struct rfs_err err = {0};
 	struct wire_admin ask;
 
-	ck_assert_uint_eq(standbys_plan_takeover(&survey, &ask, &err)->at.id, 4);
+	ck_assert_uint_eq(standbys_plan_takeover(survey_derive_reports(&survey), &ask, &err)->at.id, 4);
 	status_of(5)->last++;
-	ck_assert_uint_eq(standbys_find_newest(&survey)->at.id, 5);
+	ck_assert_uint_eq(standbys_find_newest(survey_derive_reports(&survey))->at.id, 5);
 	status_of(6)->last_term++;
-	ck_assert_uint_eq(standbys_find_newest(&survey)->at.id, 6);
+	ck_assert_uint_eq(standbys_find_newest(survey_derive_reports(&survey))->at.id, 6);
 	status_of(6)->is_damaged = true;
 	survey.nodes[3].reachable = false;
-	ck_assert_uint_eq(standbys_plan_takeover(&survey, &ask, &err)->at.id, 5);
+	ck_assert_uint_eq(standbys_plan_takeover(survey_derive_reports(&survey), &ask, &err)->at.id, 5);
 	ck_assert(ask.n_members == 2 && !wire_admin_names(&ask, 4));
 	status_of(5)->is_diverged = true;
-	ck_assert_ptr_null(standbys_plan_takeover(&survey, &ask, &err));
+	ck_assert_ptr_null(standbys_plan_takeover(survey_derive_reports(&survey), &ask, &err));
 	ck_assert_int_eq(err.code, RFS_ENOQUORUM);
 }
 END_TEST
@@ -64,9 +64,9 @@ START_TEST(test_a_new_voter_takes_over_only_in_a_switchover)
 	st->conf_joint = true;
 	st->members[3] = (struct wire_member){.id = 4, .only_new = true};
 	st->members[0].only_old = st->members[1].only_old = true;
-	ck_assert_ptr_null(standbys_find_newest(&survey));
+	ck_assert_ptr_null(standbys_find_newest(survey_derive_reports(&survey)));
 	st->members[2].is_witness = true;
-	ck_assert_ptr_eq(standbys_find_newest(&survey), &survey.nodes[3]);
+	ck_assert_ptr_eq(standbys_find_newest(survey_derive_reports(&survey)), &survey.nodes[3]);
 }
 END_TEST
 
@@ -74,9 +74,9 @@ START_TEST(test_standbys_do_not_outnumber_voters_that_may_run)
 {
 	struct rfs_err err = {0};
 
-	ck_assert_int_eq(refusal_of_recovery(&survey, 4, &err), 0);
+	ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&survey), 4, &err), 0);
 	survey.nodes[0].err.code = survey.nodes[1].err.code = RFS_EIDENTITY;
-	ck_assert_int_eq(refusal_of_recovery(&survey, 4, &err), -EBUSY);
+	ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&survey), 4, &err), -EBUSY);
 }
 END_TEST
 

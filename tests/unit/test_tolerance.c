@@ -6,6 +6,7 @@
 #include "../../src/client/health/refusals.h"
 #include "../../src/client/health/tolerance.h"
 #include "../../src/raftctl/core/catch_up.h"
+#include "../support/own_reports.h"
 
 /* `kinds` and `states` have one letter for each member. Node 1 is the leader, if there is one.
  * Kinds: v voter, l learner, o only an old voter, n only a new voter.
@@ -102,7 +103,7 @@ START_TEST(test_only_working_voters_of_the_weaker_group_count)
 	struct tolerance t;
 
 	fill_survey(&s, &examples[_i]);
-	t = tolerance_of_survey(&s);
+	t = tolerance_of_survey(survey_derive_reports(&s));
 	tolerance_describe(&t, &text);
 	ck_assert_msg(strstr((char *)text.data, examples[_i].sentence) != NULL, "%s", text.data);
 	buf_free(&text);
@@ -118,12 +119,12 @@ static void cut_links(struct survey *s, const char *cuts)
 	}
 }
 
-START_TEST(test_an_old_node_that_a_leaderless_node_hears_is_not_down)
+START_TEST(test_a_node_that_a_leaderless_node_hears_is_not_down)
 {
 	static struct survey s;
 
 	fill_survey(&s, &(struct example){"vv", "cl", ""});
-	ck_assert_int_eq(view_health_of(&s, 2), NODE_UNREACHABLE);
+	ck_assert_int_eq(view_health_of(survey_derive_reports(&s), 2), NODE_UNREACHABLE);
 }
 END_TEST
 
@@ -142,7 +143,7 @@ START_TEST(test_members_that_other_nodes_have_replaced_promise_nothing)
 		for (raft_id other = 1; other <= 5; other++)
 			r->contacts[r->n_contacts++] = (struct wire_contact){.id = other, .is_linked = true};
 	}
-	ck_assert_int_eq(tolerance_of_survey(&s).takes_writes, _i == 0);
+	ck_assert_int_eq(tolerance_of_survey(survey_derive_reports(&s)).takes_writes, _i == 0);
 }
 END_TEST
 
@@ -163,10 +164,10 @@ START_TEST(test_links_between_followers_count)
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		fill_survey(&s, &(struct example){&"vvvvv"[5 - strlen(cases[i].states)], cases[i].states, ""});
 		cut_links(&s, cases[i].cuts);
-		ck_assert(tolerance_of_survey(&s).takes_writes && !tolerance_of_survey(&s).is_healthy);
-		ck_assert_uint_eq(tolerance_of_survey(&s).failures, cases[i].failures);
-		ck_assert_int_eq(refusal_of_restart(&s, 1, &(struct rfs_err){0}) == 0, cases[i].failures > 0);
-		ck_assert_int_eq(refusal_of_restart(&s, 2, &(struct rfs_err){0}), 0);
+		ck_assert(tolerance_of_survey(survey_derive_reports(&s)).takes_writes && !tolerance_of_survey(survey_derive_reports(&s)).is_healthy);
+		ck_assert_uint_eq(tolerance_of_survey(survey_derive_reports(&s)).failures, cases[i].failures);
+		ck_assert_int_eq(refusal_of_restart(survey_derive_reports(&s), 1, &(struct rfs_err){0}) == 0, cases[i].failures > 0);
+		ck_assert_int_eq(refusal_of_restart(survey_derive_reports(&s), 2, &(struct rfs_err){0}), 0);
 	}
 }
 END_TEST
@@ -177,9 +178,9 @@ START_TEST(test_one_follower_of_an_older_release_is_enough_to_refuse_a_recovery)
 	static struct survey s;
 
 	fill_survey(&s, &(struct example){"vvvvv", "l-+--", ""});
-	ck_assert_int_eq(refusal_of_recovery(&s, 2, &(struct rfs_err){0}), -EAGAIN);
+	ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&s), 2, &(struct rfs_err){0}), -EAGAIN);
 	fill_survey(&s, &(struct example){"vvvvv", "--c--", ""});
-	ck_assert_int_eq(refusal_of_recovery(&s, 2, &(struct rfs_err){0}), 0);
+	ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&s), 2, &(struct rfs_err){0}), 0);
 }
 END_TEST
 
@@ -211,7 +212,7 @@ START_TEST(test_a_leader_that_answers_outranks_a_silent_leader_of_the_same_term)
 	survey_get_leader(&s, &leader);
 	ck_assert(leader.claims);
 	ck_assert_uint_eq(leader.id, 3);
-	ck_assert_uint_eq(tolerance_of_survey(&s).leader, 3);
+	ck_assert_uint_eq(tolerance_of_survey(survey_derive_reports(&s)).leader, 3);
 }
 END_TEST
 
@@ -224,7 +225,7 @@ int main(void)
 
 	tcase_add_loop_test(c, test_only_working_voters_of_the_weaker_group_count, 0,
 	                    sizeof(examples) / sizeof(examples[0]));
-	tcase_add_test(c, test_an_old_node_that_a_leaderless_node_hears_is_not_down);
+	tcase_add_test(c, test_a_node_that_a_leaderless_node_hears_is_not_down);
 	tcase_add_loop_test(c, test_members_that_other_nodes_have_replaced_promise_nothing, 0, 2);
 	tcase_add_test(c, test_links_between_followers_count);
 	tcase_add_test(c, test_one_follower_of_an_older_release_is_enough_to_refuse_a_recovery);

@@ -37,40 +37,7 @@ static void refuse_request(struct parser *p, const char *why)
 	api_error_set(p->body->error, API_INVALID, "%s", why);
 }
 
-static bool has_failed(const struct parser *p)
-{
-	return p->body->error->code != API_OK;
-}
-
 /* ---- keys ---- */
-
-static void check_part(struct parser *p, struct fs_str part, bool is_first)
-{
-	if (part.len == 0)
-		refuse_request(p, "raftfs: a key must not have an empty part between two slashes");
-	else if (part.len > FS_NAME_BYTES_MAX)
-		refuse_request(p, "raftfs: a part of a key must not be longer than 255 bytes");
-	else if (fs_str_cmp(part, FS_STR(".")) == 0 || fs_str_cmp(part, FS_STR("..")) == 0)
-		refuse_request(p, "raftfs: a part of a key must not be '.' or '..'");
-	else if (is_first && fs_str_cmp(part, FS_STR(".raft")) == 0)
-		refuse_request(p, "raftfs: the name .raft is reserved for the status of a mount");
-}
-
-static void check_path(struct parser *p, struct fs_str path)
-{
-	if (path.len == 0 || path.p[path.len - 1] == '/')
-		refuse_request(p, "raftfs: a key must not end with a slash");
-	else if (memchr(path.p, '\0', path.len) != NULL)
-		refuse_request(p, "raftfs: a key must not contain a NUL byte");
-	else if (path.len > FS_PATH_BYTES_MAX)
-		refuse_request(p, "raftfs: a key must not be longer than 4095 bytes");
-	for (uint32_t begin = 0, end = 0; end <= path.len && !has_failed(p); end++) {
-		if (end == path.len || path.p[end] == '/') {
-			check_part(p, (struct fs_str){path.p + begin, end - begin}, begin == 0);
-			begin = end + 1;
-		}
-	}
-}
 
 /* Whether `a` puts a key that `b` changes too. Like etcd, this ignores a delete without an end. */
 static bool puts_key_of(struct parser *p, const struct change *a, const struct change *b)
@@ -114,8 +81,7 @@ static void add_step(struct parser *p, const struct etcd_step *step)
 		refuse_request(p, "etcdserver: key is not provided");
 	(void)buf_reserve(p->steps, (size_t)step->range.key.len + step->value.len + STEP_BYTES);
 	etcd_step_put(p->steps, step);
-	if (++p->n_steps > ETCD_STEPS_MAX || p->steps->len > ETCD_REQUEST_BYTES_MAX ||
-	    (p->dialect == ETCD_PATHS && step->value.len > FS_WRITE_BYTES_MAX))
+	if (++p->n_steps > ETCD_STEPS_MAX || p->steps->len > ETCD_REQUEST_BYTES_MAX)
 		api_error_translate(p->body->error, -EFBIG);
 }
 
@@ -163,8 +129,6 @@ static void parse_put(struct parser *p, struct body_message m)
 		refuse_request(p, "etcdserver: value is provided");
 	if (step.ignore_lease && step.lease != 0)
 		refuse_request(p, "etcdserver: lease is provided");
-	if (p->dialect == ETCD_PATHS)
-		check_path(p, etcd_path_of(step.range.key));
 	add_change(p, &step);
 }
 

@@ -63,8 +63,6 @@ struct call {
 	uint64_t deadline_ms;
 	raft_index min_index;
 	struct client_req *at_leader;
-	struct fs_op *held_op; /* waits until the cluster's protocol version is known */
-	call_fn after_held_op;
 	struct buf result_bytes;
 	struct api_client *client;
 	struct budget_share memory;
@@ -113,10 +111,6 @@ struct exchange *call_hand_over(struct call *c);
 
 /* ---- for methods ---- */
 
-/* Whether the setting protocol_version_max allows reads in other dialects than ETCD_PATHS. */
-bool call_may_read_any_key(const struct call *c);
-/* How the keys of this call are treated. */
-enum etcd_dialect call_dialect(const struct call *c);
 /* Whether the last operation has succeeded. If not, this function sets c->error. */
 bool call_check_result(struct call *c);
 /* Set c->error, which names `what`, unless the client is an admin or a node. Returns whether the

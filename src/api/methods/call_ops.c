@@ -16,7 +16,6 @@
 #include "../../client/client.h"
 #include "../../model/op_codec.h"
 #include "../../model/op_table.h"
-#include "../../model/features.h"
 #include "../../replica/requests/long_reads.h"
 
 #define MEDIUM_READ_BYTES LONG_READS_RESULT_BYTES_MIN
@@ -219,8 +218,7 @@ bool call_wait_for_more_memory(struct call *c, call_fn next)
 		wait_for_result_bytes(c, REPEATED_CHANGE_BYTES, next);
 	else if (c->bytes_max < ETCD_RESULT_BYTES_MAX)
 		wait_for_result_bytes(c, ETCD_RESULT_BYTES_MAX, next);
-	else if (c->bytes_max < ETCD_LARGE_RESULT_BYTES_MAX &&
-	         outline_version(api_outline(c->api)) >= FS_VERSION_0_2)
+	else if (c->bytes_max < ETCD_LARGE_RESULT_BYTES_MAX)
 		wait_for_result_bytes(c, ETCD_LARGE_RESULT_BYTES_MAX, next);
 	else
 		return false;
@@ -234,10 +232,8 @@ static uint32_t choose_result_limit(const struct call *c)
 {
 	const struct calls *all = c->api->calls;
 	const size_t fraction = ETCD_RESULT_BYTES_MAX / (all->n_reserved_at_leader + 1);
-	size_t bytes = ETCD_RESULT_BYTES_MAX;
+	const size_t bytes = MIN(ETCD_RESULT_BYTES_MAX, MAX(2 * estimate_result_bytes(all), fraction));
 
-	if (outline_version(api_outline(c->api)) >= FEATURE_RESULT_LIMIT)
-		bytes = MIN(bytes, MAX(2 * estimate_result_bytes(all), fraction));
 	return MAX(c->bytes_max, (uint32_t)bytes);
 }
 
@@ -289,36 +285,13 @@ static void send_to_leader(struct call *c, const struct fs_op *op, call_fn next)
 		                  &(struct change_source){c->rights.job, .command = c->command});
 }
 
-static void send_held_op(struct call *c)
-{
-	struct fs_op *op = c->held_op;
-
-	c->held_op = NULL;
-	if (c->result.err == 0 && !fs_op_fits(op, client_protocol_version(c->api->calls->leader)))
-		c->result = (struct fs_result){.err = -EOPNOTSUPP, .index = c->result.index};
-	if (c->result.err == 0)
-		send_to_leader(c, op, c->after_held_op);
-	else
-		c->after_held_op(c);
-	free(op);
-}
-
 /* The leader sees only this node's certificate. So the role in the API client's certificate is checked here. */
 void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 {
 	if (c->rights.is_reader && fs_op_right(op->kind) > FS_RIGHT_READ)
 		api_error_deny(&c->error,
 		               "the certificate has the role 'reader', which allows no changes");
-	if (fs_op_fits(op, outline_version(api_outline(c->api)))) {
-		send_to_leader(c, op, next);
-		return;
-	}
-	/* According to this node's store, the cluster's protocol version is too old for `op`, and the leader might not
-	 * even decode it. But the store may lag behind. So hold `op` back, and first send an empty change, whose reply
-	 * has the current version. */
-	c->held_op = fs_op_dup(op);
-	c->after_held_op = next;
-	call_new_revision(c, send_held_op);
+	send_to_leader(c, op, next);
 }
 
 void call_change(struct call *c, uint32_t flags, call_fn next)
@@ -361,11 +334,6 @@ void call_new_revision(struct call *c, call_fn next)
 
 /* ---- reads ---- */
 
-bool call_may_read_any_key(const struct call *c)
-{
-	return c->api->opts.config->protocol_version_max >= FEATURE_ANY_KEY;
-}
-
 void call_read(struct call *c, call_fn next)
 {
 	if (c->error.code != API_OK)
@@ -389,7 +357,7 @@ static void send_read(struct calls *all, struct call *c, uint32_t bytes_max)
 	        .id = ++all->last_id,
 	        .local = c->is_confirmed,
 	        .origin.caller = c->rights.caller,
-	        .op.flags = call_may_read_any_key(c) ? FS_F_ANY_KEY : 0,
+	        .op.flags = FS_F_ANY_KEY,
 	        .op.etcd = {c->steps.data, bytes_max > 0 ? (uint32_t)c->steps.len : 0,
 	                    .bytes_max = bytes_max},
 	};

@@ -27,13 +27,6 @@ bool call_check_admin(struct call *c, const char *what)
 	return c->error.code == API_OK;
 }
 
-enum etcd_dialect call_dialect(const struct call *c)
-{
-	if (c->format == API_PROTOBUF)
-		return ETCD_EXACT;
-	return outline_version(api_outline(c->api)) >= FS_VERSION_0_2 ? ETCD_LOOSE : ETCD_PATHS;
-}
-
 struct emitter *call_begin_answer(struct call *c, raft_index revision)
 {
 	(void)buf_reserve(&c->answer.text.bytes, SMALL_ANSWER_BYTES);
@@ -186,7 +179,6 @@ static void free_call(void *call)
 	free_answer(c);
 	if (c->on_free != NULL)
 		c->on_free(c);
-	free(c->held_op);
 	spares_free(c);
 }
 

@@ -109,7 +109,7 @@ static void answer_range(struct call *c)
 
 static void begin_change(struct call *c)
 {
-	call_change(c, call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0, answer_or_repeat_change);
+	call_change(c, FS_F_ANY_KEY, answer_or_repeat_change);
 }
 
 static bool returns_values(const struct call *c)
@@ -126,7 +126,7 @@ static bool returns_values(const struct call *c)
 void method_keys(struct call *c)
 {
 	const enum etcd_step_kind kind = c->variant;
-	const enum etcd_dialect dialect = call_may_read_any_key(c) ? call_dialect(c) : ETCD_PATHS;
+	const enum etcd_dialect dialect = c->format == API_PROTOBUF ? ETCD_EXACT : ETCD_LOOSE;
 	const enum kv_access access = kv_request_parse(&c->body, kind, dialect, &c->steps);
 
 	if (access == KV_CHANGE && c->error.code == API_OK && returns_values(c)) {

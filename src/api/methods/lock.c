@@ -153,7 +153,7 @@ static void find_place(struct waiter *w)
 }
 
 /* Runs when the request ends. If the waiter is still in the queue, remove its key, unless another request may hold the
- * lock with that key (see the top of this file). If the put has not been sent yet (c->held_op), there is no key.
+ * lock with that key (see the top of this file).
  *
  * This function must not use the store: a node that stops because it could not install a Raft snapshot has no store. */
 static void leave_queue(struct call *c)
@@ -163,7 +163,7 @@ static void leave_queue(struct call *c)
 	w->call = NULL;
 	w->rights = c->rights;
 	w->source = (struct change_source){c->rights.job, .command = c->command};
-	if (!w->is_queued || c->held_op != NULL)
+	if (!w->is_queued)
 		waiter_free(w);
 	else if (w->revision != 0)
 		remove_key(w);

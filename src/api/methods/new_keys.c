@@ -3,8 +3,6 @@
 #include <unistd.h>
 #include "../../model/op_table.h"
 
-#define JSON_MODE 0644u
-
 /* Choose the uid or gid of a new key. Use the `configured` id if there is one. Otherwise use root if the cluster uses
  * TLS, and the id of the node's process (`own`) if it does not.
  *
@@ -28,6 +26,6 @@ void new_keys_set_modes(struct fs_op *op, const struct config *config, bool is_g
 	}
 	op->etcd.uid = is_grpc ? choose_id(config, config->key_uid, uid) : uid;
 	op->etcd.gid = is_grpc ? choose_id(config, config->key_gid, gid) : gid;
-	if (is_grpc && config->key_mode != JSON_MODE && fs_op_grows(op))
+	if (is_grpc && fs_op_grows(op))
 		op->etcd.mode = config->key_mode;
 }

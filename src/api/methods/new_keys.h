@@ -8,8 +8,7 @@
 /* Set in `op` the mode and the owner of the files that it creates (docs/guide/security.md). `op` is an
  * FS_OP_ETCD_CHANGE that already has its steps.
  *
- * The values travel in the operation, because applying a log entry must not depend on a node's settings. The mode stays
- * 0 (the default) where that has the same effect, because any other mode needs protocol version FS_VERSION_0_2. */
+ * The values travel in the operation, because applying a log entry must not depend on a node's settings. */
 void new_keys_set_modes(struct fs_op *op, const struct config *config, bool is_grpc);
 
 #endif

@@ -35,8 +35,6 @@ void recipe_add_step(struct call *c, struct etcd_step step)
 		api_error_set(&c->error, API_UNKNOWN, "etcdserver: key is not provided");
 	if (c->steps.len > ETCD_REQUEST_BYTES_MAX)
 		api_error_set(&c->error, API_UNKNOWN, "etcdserver: request is too large");
-	if (!call_may_read_any_key(c))
-		api_error_translate(&c->error, -EOPNOTSUPP);
 }
 
 struct etcd_step recipe_find_first(struct etcd_range all)

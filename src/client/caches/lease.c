@@ -472,7 +472,7 @@ static void ask_for_more(struct client_lease *l, struct wire_request *q, uint64_
 }
 
 void lease_prepare(struct client_lease *l, const struct client_req *r, const struct link *to,
-                   uint32_t protocol_version, struct wire_request *q)
+                   struct wire_request *q)
 {
 	uint64_t now_ms;
 
@@ -487,8 +487,7 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 		return;
 	q->lease = make_report(l);
 	q->lease.is_valid = now_ms < l->until_ms;
-	if (protocol_version >= FS_VERSION_1_3 && to->version >= FS_VERSION_1_3)
-		q->lease.version = protocol_version;
+	q->lease.version = FS_VERSION_MIN;
 	q->lease.dropped = l->dropped.data;
 	q->lease.dropped_len = (uint32_t)l->dropped.len;
 	if (q->op.kind == FS_OP_UNLOCK && object_op_is_flock(&q->op) && q->lease.is_valid)
@@ -501,8 +500,7 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 		l->reported = l->counts;
 		l->renew_at_ms = now_ms + RENEW_AGAIN_MS;
 	}
-	if (l->core->opts.prefetches && protocol_version >= FS_VERSION_0_2 &&
-	    to->version >= FS_VERSION_0_2)
+	if (l->core->opts.prefetches)
 		ask_for_more(l, q, now_ms);
 }
 

@@ -79,9 +79,9 @@ struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino); 
 /* Whether `op` may be sent now. If not, ask again after lease_claim_ended(). */
 bool lease_may_send(struct client_lease *l, const struct fs_op *op);
 /* Call this each time `r` is sent, as `q`, to node `to`. Fills in q->lease, and drops the objects that a
- * change will touch. `q` borrows from `l` until the next call. `protocol_version`: the cluster's. */
+ * change will touch. `q` borrows from `l` until the next call. */
 void lease_prepare(struct client_lease *l, const struct client_req *r, const struct link *to,
-                   uint32_t protocol_version, struct wire_request *q);
+                   struct wire_request *q);
 
 /* Call this for every reply. `op`: its request; NULL: the request has already ended. */
 void lease_take_reply(struct client_lease *l, const struct fs_op *op,

@@ -1,7 +1,6 @@
 /* Keeps the cache of a mount with the option read=local at the newest state that the client has seen. */
 #include "local_cache.h"
 
-#include "../../model/features.h"
 #include "cache.h"
 
 void local_cache_start(struct local_cache *lc)
@@ -54,23 +53,18 @@ bool local_cache_answer(struct local_cache *lc, const struct fs_op *op, struct f
 
 /* ---- requests and replies ---- */
 
-void local_cache_prepare(const struct local_cache *lc, struct client_req *r, const struct link *to,
-                         uint32_t protocol_version, struct wire_request *q)
+void local_cache_prepare(const struct local_cache *lc, struct client_req *r, struct wire_request *q)
 {
 	if (lc->cache == NULL)
 		return;
 	if (r->first_sent_us == 0)
 		r->first_sent_us = client_exact_us(lc->core);
-	if (to->version < FEATURE_LOCAL_CACHE || protocol_version < FEATURE_LOCAL_CACHE)
-		return;
 	q->caches_local = true;
 	q->min_index = lc->nearest->index_seen;
 }
 
 /* Drop the objects that a reply lists as changed. If access rules limit the mount, the list can say "everything". That
- * happens for a changed name in a directory that no longer exists, or of which the mount may see only some names.
- *
- * Nodes of release 0.4.0 send no such list and grant nothing, so the cache stays empty with them. */
+ * happens for a changed name in a directory that no longer exists, or of which the mount may see only some names. */
 static void drop_changed(struct local_cache *lc, const struct wire_changed *changed)
 {
 	struct reader objects = reader_of(changed->objects, changed->objects_len);

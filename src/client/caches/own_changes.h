@@ -14,8 +14,8 @@ struct cache;
 void own_changes_begin(struct cache *c, const struct fs_op *op);
 /* Call this with each reply to `op`, before the cache gets the reply's inodes.
  *
- * A rename, a link and new attributes leave the cached contents as they are. A leader before release 1.3.0 does not say
- * which version a write has replaced, so the cache then keeps only the written bytes. */
+ * A rename, a link and new attributes leave the cached contents as they are. If the leader does not know
+ * which version a write has replaced, the cache keeps only the written bytes. */
 void own_changes_take_reply(struct cache *c, const struct fs_op *op,
                             const struct wire_reply *reply);
 

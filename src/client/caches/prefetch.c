@@ -4,7 +4,6 @@
 
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../model/features.h"
 #include "cache.h"
 #include "siblings.h"
 
@@ -219,8 +218,6 @@ struct wire_prefetch prefetch_choose(struct prefetch *p, struct cache *c,
 		                             .listed_names_max = LISTED_WITH_LOOKUP};
 	ask.listed_names_max =
 	        (uint32_t)min_u64(ask.listed_names_max, p->batch_bytes / LISTED_NAME_BYTES);
-	if (q->lease.version < FEATURE_TREE_PREFETCH) /* an older leader refuses these fields */
-		ask.n_siblings = ask.listed_names_max = 0;
 	return ask;
 }
 

@@ -9,8 +9,8 @@
 
 /* ---- whether the cluster works without one node ---- */
 
-/* Initialize the view of the cluster, and return the bit of node `id` in a node_set. Older releases relay no health
- * reports, and missing information is no reason to refuse a command. So assume that the working nodes without a report
+/* Initialize the view of the cluster, and return the bit of node `id` in a node_set. A health report may not have been
+ * relayed yet, and missing information is no reason to refuse a command. So assume that the working nodes without a report
  * are connected to each other. */
 static node_set init_view_for(struct view *v, const struct survey *s, raft_id id)
 {
@@ -203,7 +203,7 @@ bool refusals_find_leader_contact(const struct survey *s, struct wire_health *re
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (!n->reachable)
 			continue;
-		view_get_report(&n->status, report);
+		*report = n->status.reports[0];
 		for (size_t i = 1; i < n->status.n_reports && !has_leader_contact(report); i++)
 			if (survey_answer_of(s, n->status.reports[i].id) == NULL)
 				*report = n->status.reports[i];

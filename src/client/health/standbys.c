@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
-#include "../../model/features.h"
 #include "../../wire/fitness.h"
 #include "../backup_status.h"
 
@@ -185,14 +184,6 @@ const struct survey_node *standbys_plan_takeover(const struct survey *s, struct 
 
 	if (newest == NULL) {
 		(void)explain_missing_standby(s, err);
-		return NULL;
-	}
-	if (newest->status.protocol_version_max < FEATURE_STANDBYS) {
-		(void)rfs_err_set(err, RFS_EVERSION,
-		                  "node %llu has the newest data, but its release is too old for a "
-		                  "takeover, which needs protocol version %d. Upgrade that node, "
-		                  "or use 'raftctl recover'",
-		                  ull(newest->at.id), FEATURE_STANDBYS);
 		return NULL;
 	}
 	*ask = (struct wire_admin){.kind = WIRE_ADMIN_TAKE_OVER, .term = newest->status.last_term};

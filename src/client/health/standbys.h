@@ -45,8 +45,7 @@ const struct survey_node *standbys_find_newest(const struct survey *s);
  * caller must also check refusal_of_recovery(). Returns NULL after an error:
  *   -ENOENT        the cluster has no standby
  *   -EBUSY         the nodes that respond were removed from the cluster
- *   RFS_ENOQUORUM  no standby with intact data responds
- *   RFS_EVERSION   the standby's release does not support a takeover */
+ *   RFS_ENOQUORUM  no standby with intact data responds */
 const struct survey_node *standbys_plan_takeover(const struct survey *s, struct wire_admin *ask,
                                                  struct rfs_err *err);
 /* Build in `ask` a switchover request, which makes the standbys the voters. The `n` standbys in `without` are left

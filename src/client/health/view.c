@@ -4,12 +4,10 @@
 
 #include <errno.h>
 #include <string.h>
-#include "../../model/features.h"
 #include "../../wire/link/quality.h"
 
-/* A node counts as behind if it lacks entries that were committed some seconds ago (earlier_commit). A leader of an
- * older release does not report that index. With such a leader, a node is behind if it lacks more committed entries
- * than this. */
+/* A node counts as behind if it lacks entries that were committed some seconds ago (earlier_commit). A leader that has
+ * just started does not know that index yet. Then a node is behind if it lacks more committed entries than this. */
 #define LAG_ENTRIES_MAX 10000u
 
 _Static_assert(WIRE_MEMBERS_MAX <= 8 * sizeof(node_set), "each member needs a bit");
@@ -32,40 +30,6 @@ const char *node_health_name(enum node_health health)
 }
 
 /* ---- reports ---- */
-
-/* Whether the node with the status `st` receives messages from the member `m`. This is for older releases, which send
- * no health report. From FEATURE_COMPARISON on, m->run (the id of the member's process) is set if messages arrive. An
- * earlier status only says whether the connection is up.
- *
- * Releases before 1.0.0 also ignore the health reports of other nodes. */
-static bool old_node_hears(const struct wire_status *st, const struct wire_member *m)
-{
-	return st->protocol_version >= FEATURE_COMPARISON && st->run != 0 ? m->run != 0 : m->up;
-}
-
-void view_get_report(const struct wire_status *st, struct wire_health *report)
-{
-	if (st->n_reports > 0) {
-		*report = st->reports[0];
-		return;
-	}
-	*report = (struct wire_health){.id = st->node_id,
-	                               .term = st->term,
-	                               .leader_id = st->leader_id,
-	                               .last = {st->last, st->last_term},
-	                               .conf_index = st->conf_index,
-	                               .room = st->room,
-	                               .disk_hangs = st->disk_hangs,
-	                               .is_damaged = st->is_damaged,
-	                               .is_diverged = st->is_diverged,
-	                               .is_rolled_back = st->is_rolled_back,
-	                               .needs_witness = st->needs_witness};
-	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
-		if (m->id != st->node_id && old_node_hears(st, m) &&
-		    report->n_contacts < WIRE_CONTACTS_MAX)
-			report->contacts[report->n_contacts++] = (struct wire_contact){
-			        .id = m->id, .is_linked = m->up, .lags = m->lags || m->snapshot};
-}
 
 static const struct wire_health *find_relayed_report(const struct survey *s, raft_id id)
 {
@@ -100,7 +64,7 @@ static void add_member(struct view *v, const struct wire_member *m)
 	v->n++;
 	if (asked != NULL) {
 		n->answer = &asked->status;
-		view_get_report(n->answer, &n->report);
+		n->report = n->answer->reports[0];
 	} else if (relayed != NULL) {
 		n->report = *relayed;
 	}
@@ -131,16 +95,6 @@ static bool are_linked(const struct view_node *a, const struct view_node *b)
 	       (rank_of_report(b) < rank_of_report(a) || reports_link(b, a));
 }
 
-/* Whether `n` reports that it receives messages from node `id`. Before FEATURE_COMPARISON, followers sent each other
- * nothing, so a follower noticed only late that another one was gone. With such a version, trust the report only if one
- * of the two nodes is the leader. */
-static bool hears(const struct view_node *n, raft_id id)
-{
-	return wire_find_contact(&n->report, id) != NULL &&
-	       (n->answer == NULL || n->answer->protocol_version >= FEATURE_COMPARISON ||
-	        n->report.leader_id == id || n->report.leader_id == n->id);
-}
-
 struct wire_link view_link_between(const struct view_node *a, const struct view_node *b)
 {
 	const struct wire_link there = wire_find_link(&a->report, b->id);
@@ -153,7 +107,7 @@ static void find_links(const struct view *v, struct view_node *n)
 {
 	n->runs = n->report.id != 0;
 	for (const struct view_node *other = v->nodes; other < v->nodes + v->n; other++) {
-		n->runs |= hears(other, n->id);
+		n->runs |= wire_find_contact(&other->report, n->id) != NULL;
 		n->links |= other == n || are_linked(n, other) ? other->bit : 0;
 		n->unreliable |= view_link_between(n, other).is_unreliable ? other->bit : 0;
 	}
@@ -225,20 +179,19 @@ static bool is_diverged(const struct view *v, const struct view_node *n)
 	return n->member->differs && v->members->leader_id != 0;
 }
 
-/* Whether any node has weak evidence that node `id` is running, which hears() does not accept. An example is a
+/* Whether any node has weak evidence that node `id` is running, which is not enough for view_node.runs. An example is a
  * connection that failed because of a certificate or a protocol version. */
 static bool may_run(const struct survey *s, raft_id id)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_health *report = &n->status.reports[0];
 		const struct wire_member *m;
-		struct wire_health report;
 
 		if (!n->reachable)
 			continue;
 		m = survey_member_of(&n->status, id);
-		view_get_report(&n->status, &report);
 		if ((m != NULL && m->is_refused) ||
-		    (report.leader_id == 0 && wire_find_contact(&report, id) != NULL))
+		    (report->leader_id == 0 && wire_find_contact(report, id) != NULL))
 			return true;
 	}
 	return false;
@@ -248,8 +201,7 @@ static bool may_run(const struct survey *s, raft_id id)
  * connections, for example because it lost its data.
  *
  * A running node sends no FRAME_COMPARISON while its term is not on disk, or to a node that its log does not list. It
- * then sends its report about disk space as a keep-alive. Releases up to 1.1.0 send nothing then, and can appear as
- * down. */
+ * then sends its report about disk space as a keep-alive. */
 static enum node_health judge_silent_node(const struct view *v, const struct view_node *n)
 {
 	if (n->error == -ECONNREFUSED)
@@ -264,8 +216,8 @@ static enum node_health judge_silent_node(const struct view *v, const struct vie
 	               : NODE_DOWN;
 }
 
-/* Whether enough is known to judge the health of `n`. That normally needs its health report, but older releases relay
- * none. So two more cases are enough: the leader has answered and is connected to `n`, or `n` is the leader and a node
+/* Whether enough is known to judge the health of `n`. That normally needs its health report, but that may not have been
+ * relayed yet. So two more cases are enough: the leader has answered and is connected to `n`, or `n` is the leader and a node
  * that has answered is connected to it. */
 static bool is_known(const struct view *v, const struct view_node *n)
 {

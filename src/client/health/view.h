@@ -105,9 +105,6 @@ enum node_health view_health_of(const struct survey *s, raft_id id);
 int view_disk_error(const struct survey *s, raft_id id);
 bool view_node_runs(const struct survey *s, raft_id id);
 bool view_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVERGED */
-/* Get the health report of the node that has sent `st`. An older release sends none, so its report is built from
- * the other fields of `st`. */
-void view_get_report(const struct wire_status *st, struct wire_health *report);
 /* Whether the node is waiting for the data of another node on which `raftctl recover` was run. While it waits, the node
  * votes only for a candidate that has the recovered data. */
 bool view_awaits_recovered_node(const struct wire_health *report);

@@ -261,7 +261,7 @@ static bool set_link_down(struct link *l)
 {
 	if (!l->up)
 		return false;
-	l->up = l->usable = l->lists_mounts = l->sends_deltas = l->refuses_reads = false;
+	l->up = l->usable = l->lists_mounts = l->refuses_reads = false;
 	l->asked_ms = CLIENT_NEVER;
 	l->down_ms = client_now(l->links->core);
 	l->leader_id = 0;
@@ -444,8 +444,7 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 	l->links->most_clients = max_u64(l->links->most_clients, min_u64(st->clients, WIRE_CROWD_MAX));
 	if (l->leader_id != l->id)
 		links_dial_others(l->links);
-	l->lists_mounts = st->lists_mounts && !st->is_witness; /* a report can name a file */
-	l->sends_deltas = st->sends_deltas;
+	l->lists_mounts = !st->is_witness; /* a report can name a file */
 	l->refuses_reads =
 	        st->is_damaged || st->is_diverged || st->seen.verdict == WIRE_SEEN_DIFFERS;
 	if (link_is_forwarded(l))

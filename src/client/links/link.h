@@ -27,9 +27,7 @@ struct link {
 	uint32_t version;         /* the protocol version of the connection */
 	bool usable;              /* the node is connected and belongs to the client's cluster */
 	bool refuses_reads;       /* the node serves no data, according to its last status */
-	/* lists_mounts: the node accepts the reports in which mounts describe their state (presence.h). sends_deltas:
-	 * the node can reply to a read with only the changed pages (delta.h). */
-	bool lists_mounts, sends_deltas;
+	bool lists_mounts; /* the node's status has shown that it may get the reports of mounts (presence.h) */
 	bool was_up; /* the connection has been ready at least once */
 	/* The client has already logged that this node refuses it, and does not log that again. */
 	bool complained;

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include "../../base/check.h"
 #include "../../base/log.h"
-#include "../../model/features.h"
 #include "../nodes/crowd.h"
 
 #define CLIENT_KEEP_ALIVE_RETRY_MS 1000u /* time until an unanswered keep-alive is repeated */
@@ -68,8 +67,9 @@ static void open_failed(struct session *s, int err)
 	s->state = SESSION_NONE;
 	s->retry_at_ms = s->core->opts.is_reader ? client_now(s->core) + CLIENT_READER_RETRY_MS
 	                                         : CLIENT_NEVER;
-	(void)snprintf(s->core->last_error, sizeof(s->core->last_error),
-	               "cannot open a session: %s", rfs_strerror(err));
+	if (err != RFS_EVERSION) /* route.c has named the cause */
+		(void)snprintf(s->core->last_error, sizeof(s->core->last_error),
+		               "cannot open a session: %s", rfs_strerror(err));
 	while ((r = s->requests->lists[REQ_PARKED]) != NULL)
 		req_end(r, s->core->opts.is_reader ? -EACCES : err);
 }
@@ -204,8 +204,7 @@ bool session_is_resuming(const struct session *s)
 
 static bool may_resume(const struct session *s)
 {
-	return s->core->opts.on_session_resumed != NULL && !s->core->opts.is_reader &&
-	       s->core->protocol_version >= FEATURE_SUSPENSION;
+	return s->core->opts.on_session_resumed != NULL && !s->core->opts.is_reader;
 }
 
 /* The changes that were sent stay as they are, until the nodes answer them. So do claims. */
@@ -330,15 +329,14 @@ static void send_keep_alive(struct session *s)
 	s->keep_alive_at_ms = client_now(s->core) + again_ms;
 }
 
-/* When to open a session only to get a lease. An older leader would log that it refuses a reader. */
+/* When to open a session only to get a lease. */
 static uint64_t open_for_lease_ms(const struct session *s)
 {
 	const struct link *target = s->leader->target;
 
 	if (!client_caches(s->core) || target == NULL || s->is_awaited)
 		return CLIENT_NEVER;
-	if (s->core->opts.is_reader &&
-	    (target->version < FS_VERSION_0_2 || target == &s->leader->links->forward))
+	if (s->core->opts.is_reader && target == &s->leader->links->forward)
 		return CLIENT_NEVER;
 	return s->retry_at_ms;
 }

@@ -62,7 +62,7 @@ static int read_xattr(const void *path, void *text)
 
 /* Find out which cluster and directory the mount p->mount shows. Normally an extended attribute of the mount says so.
  *
- * Reading the attribute fails if the raftfs process has died, hangs, or is of an earlier release. The fallback is the
+ * Reading the attribute fails if the raftfs process has died or hangs. The fallback is the
  * source field of the mount table. That field has the same information, except for mounts from fstab. */
 static bool ask_mount(const struct mount_path *p, struct mount_xattr *x,
                       char text[MOUNT_XATTR_BYTES])

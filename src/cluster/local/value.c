@@ -353,8 +353,7 @@ static int look_at_old(struct cluster *c, const char *key, struct fs_attr *old)
 /* Give the file `ino` everything that the key would keep if it were overwritten, or add a flag for it
  * to `rename`. `first` is the key's file from before the upload; mode 0: there was none. */
 static int inherit_from_key(struct cluster *c, const struct cluster_put *put,
-                            const struct fs_attr *first, uint64_t ino, struct fs_op *rename,
-                            struct rfs_err *err)
+                            const struct fs_attr *first, uint64_t ino, struct fs_op *rename)
 {
 	struct fs_attr old;
 	int rc = look_at_old(c, put->key, &old);
@@ -362,13 +361,7 @@ static int inherit_from_key(struct cluster *c, const struct cluster_put *put,
 
 	if (rc != 0)
 		return rc;
-	if (client_protocol_version(c->client) >= FS_VERSION_0_2)
-		rename->flags |= FS_F_KEEP_OWNER;
-	else if (old.owner != 0)
-		return rfs_err_set(
-		        err, -EOPNOTSUPP,
-		        "nothing was stored: a value of 1 MiB or more would end the key's "
-		        "ownership, because the cluster has an older protocol version");
+	rename->flags |= FS_F_KEEP_OWNER;
 	if (is_removed)
 		old = *first;
 	if (old.mode == 0)
@@ -440,7 +433,7 @@ static int write_and_rename(struct cluster *c, const struct cluster_put *put, ui
 	if (rc == 0)
 		rc = cluster_value_write_fd(c, *ino, n, fd, err);
 	if (rc == 0)
-		rc = inherit_from_key(c, put, &old, *ino, &rename, err);
+		rc = inherit_from_key(c, put, &old, *ino, &rename);
 	if (rc == 0)
 		rc = find_dir(c, fs_path_parent(fs_str_of(put->key)), &put->modes.more, &dir);
 	if (rc == -EINTR)

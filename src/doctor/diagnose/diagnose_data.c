@@ -24,16 +24,11 @@ struct other_voters {
 	struct node_ids running, kept;
 };
 
-/* Compare two logs as an election does: by the term of the last entry, then by its index. Nodes before
- * 0.4.0 do not report that term, so their current term is used. */
+/* Compare two logs as an election does: by the term of the last entry, then by its index. */
 static bool is_newer(const struct wire_status *a, const struct wire_status *b)
 {
-	const bool is_known = a->last_term != 0 && b->last_term != 0;
-	const uint64_t term_a = is_known ? a->last_term : a->term;
-	const uint64_t term_b = is_known ? b->last_term : b->term;
-
-	if (term_a != term_b)
-		return term_a > term_b;
+	if (a->last_term != b->last_term)
+		return a->last_term > b->last_term;
 	return a->last != b->last ? a->last > b->last : a->node_id < b->node_id;
 }
 
@@ -399,11 +394,8 @@ static bool lacks_joint_majority(const struct survey *s)
 /* Whether the voters that respond would be unable to elect a leader even if all connections between them worked. */
 static bool is_election_impossible(const struct survey *s, const struct other_voters *all)
 {
-	struct wire_health newest;
-
-	view_get_report(&all->newest->status, &newest);
 	return 2 * (all->voting - count_voters_ahead(s, &all->newest->status)) <= all->all ||
-	       all->newest->status.is_rolled_back || view_awaits_recovered_node(&newest);
+	       all->newest->status.is_rolled_back || view_awaits_recovered_node(&all->newest->status.reports[0]);
 }
 
 /* Returns the standby that `raftctl takeover` would choose. Returns NULL if no takeover is possible, or if the log of

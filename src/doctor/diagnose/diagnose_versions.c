@@ -46,8 +46,7 @@ static void report_old_mounts(struct diagnosis *d)
 	old_hosts_add_mounts(&hosts, d->survey, &d->facts->all_mounts, is_own_mount, d->facts);
 	if (hosts.older.n > 0) {
 		report_add(d->report, FINDING_WARNING,
-		           "these hosts still need to be upgraded to version %s, and 'raftctl "
-		           "backup' can fail there: %s",
+		           "these hosts still need to be upgraded to version %s: %s",
 		           RAFTFS_VERSION, (const char *)hosts.older.text.data);
 		report_elsewhere(d->report, STEP_FIX,
 		                 d->facts->has_record

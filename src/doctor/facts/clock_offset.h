@@ -14,7 +14,7 @@ struct clock_offset {
 	int64_t min_ms, max_ms;
 };
 
-/* Narrow `offset` with the reply of `n`. Does nothing if `n` has not replied, or is too old to send its time. If the
+/* Narrow `offset` with the reply of `n`. Does nothing if `n` has not replied. If the
  * reply contradicts `offset`, a clock was set in between, and only this reply counts. */
 void clock_offset_add_reply(struct clock_offset *offset, const struct survey_node *n);
 /* Returns the least distance between the two clocks that `offset` allows. */

@@ -28,20 +28,6 @@ static bool has_value(const char *text, const char *key, const char *wanted)
 	return get_value(text, key, value, sizeof(value)) && strcmp(value, wanted) == 0;
 }
 
-/* Mounts up to release 0.4.0 lack the lines saved_limit_bytes and saved_too_small. Derive both values from the text of
- * the lines saved_bytes and saved_lacks. */
-static void parse_older_limit(struct saved_status *saved, const char *text)
-{
-	static const char mark[] = "(limit: ";
-	const char *limit;
-	char bytes[64];
-
-	(void)get_value(text, "saved_bytes", bytes, sizeof(bytes));
-	limit = strstr(bytes, mark);
-	saved->bytes_max = limit != NULL ? strtoull(limit + strlen(mark), NULL, 10) : 0;
-	saved->is_too_small = strstr(saved->lacks, "saved_max=") != NULL;
-}
-
 static void parse_saved(struct saved_status *saved, const char *text)
 {
 	char limit[32];
@@ -53,7 +39,7 @@ static void parse_saved(struct saved_status *saved, const char *text)
 	saved->is_too_small = has_value(text, "saved_too_small", "yes");
 	if (!get_value(text, "saved_limit_bytes", limit, sizeof(limit)) ||
 	    !text_to_number(limit, &saved->bytes_max))
-		parse_older_limit(saved, text);
+		saved->bytes_max = 0;
 }
 
 static void parse_link(struct link_status *link, const char *text)

@@ -69,7 +69,7 @@ int history_read_steps(struct cluster *cluster, const struct history_query *q,
 
 /* Like history_read_steps(), but also reports the commands whose version of a file was overwritten before the history
  * had kept it (src/store/past/covered.h). Each such command arrives as a past_change without files, just before the
- * change that overwrote it. Nodes up to release 0.4.0 report no such commands. */
+ * change that overwrote it. */
 int history_read_covered(struct cluster *cluster, const struct history_query *q,
                          history_change_cb *cb, void *ctx);
 

@@ -111,7 +111,6 @@ int history_find_command(struct cluster *cluster, struct history_spans *spans,
 	if (rc != 0)
 		return cluster_explain_history(cluster, key, rc, false, f);
 	rc = history_find_choice(cluster, &choice, &span, key, found, f);
-	found->has_merged_step = history_spans_has_merged_step(spans);
 	return rc;
 }
 

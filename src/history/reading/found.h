@@ -23,7 +23,6 @@ struct history_found {
 	 * job of the changes, as it does since release 0.3.0. */
 	struct history_span span;
 	struct history_choice choice;
-	bool has_merged_step; /* see history_spans_has_merged_step(); set only for a single command */
 };
 
 void history_found_set(struct history_found *found, const struct history_group *g);

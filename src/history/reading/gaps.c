@@ -159,11 +159,7 @@ static struct fs_op activity_op(const struct history_found *found, bool is_job, 
 }
 
 /* Ask the nodes whether the command or job `found` may have made changes that no history point shows. If so, set *loss
- * to HISTORY_LOSS_POSSIBLE.
- *
- * Nodes up to release 1.1.0 cannot answer this question, and reply with PAST_LISTED_ALL. This function then uses
- * found->has_merged_step instead. That flag says that the command may have run between two consecutive history points
- * that are several changes apart. */
+ * to HISTORY_LOSS_POSSIBLE. */
 static int find_hidden_changes(struct cluster *cluster, const struct history_found *found,
                                bool is_job, enum history_loss *loss)
 {
@@ -173,8 +169,7 @@ static int find_hidden_changes(struct cluster *cluster, const struct history_fou
 	const int rc = cluster_ask(cluster, &op, &result);
 
 	buf_free(&room);
-	if (result.value == PAST_LISTED_ALL ? found->has_merged_step
-	                                    : result.value != PAST_LISTED_COMPLETE)
+	if (result.value != PAST_LISTED_COMPLETE)
 		*loss = HISTORY_LOSS_POSSIBLE;
 	return rc;
 }

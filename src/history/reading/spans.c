@@ -61,7 +61,6 @@ struct history_spans {
 	/* The job or command to which the current search is restricted. Only the changes of that job or command are
 	 * recorded in `commands`. If `scope` is all zeros, the search records the changes of every job. */
 	struct past_source scope;
-	bool has_merged_step;
 	uint64_t n_requests;
 	int64_t searched_ns; /* the time of the change that the last search started from */
 	uint64_t last_read;  /* the history point at which the most recently read interval begins */
@@ -337,7 +336,7 @@ void history_spans_expect(struct history_spans *s, struct reader page, size_t mo
 	/* Each expected command will get its own search, which begins with a request for a history point. Send these
 	 * requests in reverse order. Nodes reply in order, so when the first search gets its reply, the replies for the
 	 * later searches have already arrived. request_expected_points() can then use those replies to prefetch more
-	 * data. Nodes of older releases reply in reverse order, which can cost extra round trips. */
+	 * data. */
 	for (size_t i = s->n_expected; i-- > 0;) {
 		const struct when end = end_of_search(&s->expected[i]);
 
@@ -421,8 +420,6 @@ static int read_period(struct history_spans *s, int64_t from_ns, int64_t to_ns, 
 				return 0;
 			s->from_ns = MIN(s->from_ns, from->until_ns);
 			newest = from->stamp.index;
-			if (page.listed == PAST_LISTED_PAIRS)
-				s->has_merged_step |= !history_step_of(from, to).is_exact;
 			rc = note_step(s, from, to);
 		}
 	}
@@ -436,7 +433,6 @@ static int know_period(struct history_spans *s, int64_t from_ns, int64_t to_ns, 
 
 	if (!s->has_period || to_ns < s->from_ns || from_ns > s->to_ns) {
 		forget_commands(s);
-		s->has_merged_step = false;
 		s->has_period = true;
 		s->from_ns = from_ns;
 		s->to_ns = to_ns;
@@ -527,11 +523,6 @@ int history_spans_find_command(struct history_spans *s, const struct past_stamp 
 		grow_span(out, marks_of(s, change), PAST_COMMAND_GAP_NS);
 	} while (rc == 0 && (out->first_ns != known.first_ns || out->last_ns != known.last_ns));
 	return rc;
-}
-
-bool history_spans_has_merged_step(const struct history_spans *s)
-{
-	return s->has_merged_step;
 }
 
 static void grow_job(const struct history_spans *s, uint64_t job, struct history_span *span)

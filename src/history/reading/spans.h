@@ -36,10 +36,6 @@ int history_spans_find_change(struct history_spans *s, uint64_t index, struct pa
  * change, and `ahead_ns` after it. change->job must not be 0. */
 int history_spans_find_command(struct history_spans *s, const struct past_stamp *change,
                                int64_t back_ns, int64_t ahead_ns, struct history_span *out);
-/* The history sometimes keeps only the combined result of several consecutive changes: a *merged step*. Returns whether
- * the command given to the preceding history_spans_find_command() may have run during a merged step. If so, some of its
- * changes may be missing from the history. */
-bool history_spans_has_merged_step(const struct history_spans *s);
 /* Prefetch what the coming calls of history_spans_find_command() will need, so that the requests go out in one batch.
  * `page` is a page of encoded struct past_change. Only the first `most` commands in it are prefetched. */
 void history_spans_expect(struct history_spans *s, struct reader page, size_t most);

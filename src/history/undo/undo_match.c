@@ -2,7 +2,6 @@
  * nodes compare the two files, so that hardly any contents cross the network. */
 #include <stdlib.h>
 #include "../../base/mem.h"
-#include "../../cluster/protocol.h"
 #include "../../model/key_table.h"
 #include "../reading/sync_traces.h"
 #include "undo_priv.h"
@@ -162,8 +161,7 @@ static bool must_replace(const struct undo *u, const struct tree_file *old)
 	       now->nlink == 1 &&
 	       !key_table_has_path(fs_str_of(old->names->key), &(struct fs_str){0}) &&
 	       !cluster_is_too_large_to_keep(u->cluster, then->size) &&
-	       undo_file(old)->bytes >= then->size &&
-	       cluster_protocol_version(u->cluster) >= FEATURE_LARGE_RESTORE;
+	       undo_file(old)->bytes >= then->size;
 }
 
 /* Whether the file `old` from the history has the same contents as the current file. The nodes report that two files

@@ -7,7 +7,6 @@
 #include "../../base/mem.h"
 #include "../../base/units.h"
 #include "../../cluster/pipeline.h"
-#include "../../cluster/protocol.h"
 #include "../../model/deploy.h"
 #include "../reading/links.h"
 #include "undo_priv.h"
@@ -105,9 +104,7 @@ int undo_warn_of_other_parts(struct undo *u)
 		          u->cut_index);
 		return 0;
 	}
-	/* The nodes of old releases would send the changes of all commands. */
-	if (u->is_job || own->job == 0 || own->command == 0 ||
-	    cluster_protocol_version(u->cluster) < FEATURE_HIDDEN_CHANGES)
+	if (u->is_job || own->job == 0 || own->command == 0)
 		return 0;
 	if ((rc = search_around(&s, 0, PAST_NOW)) != 0)
 		return cluster_explain_history(u->cluster, "history", rc, false, &u->failure);

@@ -7,7 +7,6 @@
 #include "../../base/check.h"
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../../cluster/protocol.h"
 #include "../../cluster/staging.h"
 #include "undo_priv.h"
 
@@ -304,8 +303,7 @@ int undo_plan(struct undo *u)
 	if (undo_check(u) != 0)
 		return u->failure.code;
 	u->limits = &direct;
-	if (put_part(u, &b) < u->trees.n_steps &&
-	    cluster_protocol_version(u->cluster) >= FEATURE_LARGE_RESTORE)
+	if (put_part(u, &b) < u->trees.n_steps)
 		u->limits = &staged;
 	u->is_atomic = put_part(u, &b) == u->trees.n_steps;
 	if (!u->is_atomic)

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../cluster/cluster.h"
-#include "../../model/features.h"
 #include "../state/host_cluster.h"
 
 #define REFRESH_MS 2000u
@@ -31,8 +30,7 @@ static void save_policy(const struct host *h, const struct backup_policy *policy
 	free(text);
 }
 
-/* Send `op` to the cluster, and append the data of the reply to `answer`, which may be NULL. Returns -EOPNOTSUPP if the
- * cluster's protocol version is too old for cluster-wide backup settings. */
+/* Send `op` to the cluster, and append the data of the reply to `answer`, which may be NULL. */
 static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct fs_op *op,
                         struct buf *answer, struct rfs_err *err)
 {
@@ -43,19 +41,10 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 	if (client == NULL)
 		return err->code;
 	client->timeout_ms = timeout_ms;
-	/* This RENEW is sent only to learn the cluster's protocol version, which comes with every reply. */
-	rc = cluster_ask(client, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
-	if (rc == 0 && client_protocol_version(client->client) < FEATURE_BACKUP_POLICY)
-		rc = -EOPNOTSUPP;
-	if (rc == 0)
-		rc = cluster_ask(client, op, &result);
+	rc = cluster_ask(client, op, &result);
 	if (rc == 0 && answer != NULL)
 		buf_put(answer, result.data, result.data_len);
 	host_disconnect(h, client);
-	if (rc == -EOPNOTSUPP)
-		return rfs_err_set(err, rc,
-		                   "first upgrade all nodes, and remove protocol_version_max from "
-		                   "their cluster files");
 	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s", rfs_strerror(rc));
 }
 
@@ -66,7 +55,7 @@ int host_policy_fetch(const struct host *h, uint64_t timeout_ms, struct backup_p
 	int rc = call_cluster(h, timeout_ms, &(struct fs_op){.kind = FS_OP_BACKUP_POLICY_GET},
 	                      &text, err);
 
-	if (rc == 0 || rc == -EOPNOTSUPP)
+	if (rc == 0)
 		rc = backup_policy_parse(policy, text.data, text.len)
 		             ? 0
 		             : rfs_err_set(err, RFS_EVERSION, "their format is unknown");

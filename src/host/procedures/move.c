@@ -4,7 +4,6 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../base/minmax.h"
-#include "../../model/features.h"
 #include "../addresses/host_clone.h"
 #include "wait.h"
 
@@ -64,8 +63,6 @@ static int ask_nodes(struct move *m, const struct config_node *old, struct rfs_e
 		if (!n->reachable || n->at.id == h->id)
 			continue;
 		out->has_other = true;
-		if (n->status.protocol_version_max < FEATURE_MOVES)
-			out->old_node = n->at.id;
 	}
 	survey_get_leader(s, &leader);
 	leading = leader.known ? survey_answer_of(s, leader.id) : NULL;
@@ -87,12 +84,6 @@ int move_check(struct move *m, struct rfs_err *err)
 		return err->code;
 	if (m->outlook.has_original)
 		return host_refuse_clone(h, err);
-	if (host_has_node(h) && m->outlook.old_node != 0 && !config_same_address(&m->old, &m->node))
-		return rfs_err_set(err, -EOPNOTSUPP,
-		                   "nothing was changed, because node %llu only supports protocol "
-		                   "version 1, and cannot handle address changes. First upgrade "
-		                   "its host, or remove protocol_version_max from its cluster file",
-		                   ull(m->outlook.old_node));
 	return 0;
 }
 

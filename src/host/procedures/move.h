@@ -16,8 +16,6 @@ struct move_outlook {
 	/* The cluster has a leader, and this host's copy of the list of hosts (the roster) has the current address of
 	 * each member. */
 	bool is_settled;
-	/* The id of another node whose protocol version is too old for address changes, or 0. */
-	raft_id old_node;
 };
 
 struct move {
@@ -27,7 +25,7 @@ struct move {
 };
 
 bool move_keeps_listener(const struct move *m);
-/* Ask the nodes, and refuse the move on a clone, or if a node is too old for it. */
+/* Ask the nodes, and refuse the move on a clone. */
 int move_check(struct move *m, struct rfs_err *err);
 /* Restart the node if necessary, and wait a few seconds for m->outlook.is_settled. It is no error if that stays false. */
 int move_resume(struct move *m, struct rfs_err *err);

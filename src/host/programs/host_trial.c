@@ -124,17 +124,14 @@ static const char *describe_failure(const struct trial *t)
 	return newline != NULL ? newline + 1 : t->output;
 }
 
-/* Whether `raftd --check` accepts the cluster file. raftd 1.0.0 and older do not have this option, and fail with a
- * message that mentions "--check". This function treats that failure as success. */
+/* Whether `raftd --check` accepts the cluster file. */
 static bool accepts_settings(const struct host *h, struct trial *t)
 {
 	struct shell_digits id = shell_number(h->id);
 	char file[PATH_MAX];
 
 	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
-	return run_succeeds(t, (char *[]){t->path, "--check", "--cluster", file, "--id", id.text,
-	                                  NULL}) ||
-	       strstr(t->output, "--check") != NULL;
+	return run_succeeds(t, (char *[]){t->path, "--check", "--cluster", file, "--id", id.text, NULL});
 }
 
 static int try_program(const struct host *h, enum host_program program, bool checks_settings,

@@ -16,18 +16,6 @@ int host_token_withdraw(struct cluster *c, const struct roster_token *listed)
 	return rc == -ENOENT ? 0 : rc;
 }
 
-/* An old leader ignores the fields that it does not know. Returns the message for the first such field, or NULL. */
-static const char *find_ignored_field(const struct wire_admin *what, const struct roster_token *t)
-{
-	if (strcmp(t->groups, what->groups) != 0 || strcmp(t->service, what->service) != 0)
-		return ROSTER_NEEDS_UPGRADE;
-	if (t->is_witness != what->is_witness)
-		return ROSTER_WITNESS_NEEDS_UPGRADE;
-	if (t->is_standby != what->learner)
-		return ROSTER_SITES_NEED_UPGRADE;
-	return t->uses != what->uses ? ROSTER_USES_NEED_UPGRADE : NULL;
-}
-
 int host_token_add(struct cluster *c, struct wire_admin *what, struct token *token,
                    struct roster_token *listed, struct failure *f)
 {
@@ -44,14 +32,10 @@ int host_token_add(struct cluster *c, struct wire_admin *what, struct token *tok
 		return rc;
 	authority_fingerprint(r.authority, token->fingerprint);
 	found = roster_find_token(&r, what->name);
-	if (found == NULL) {
+	if (found == NULL)
 		rc = failure_set(f, RFS_EPROTO, "the leader's reply does not list the new token");
-	} else if (find_ignored_field(what, found) != NULL) {
-		(void)host_token_withdraw(c, found);
-		rc = failure_set(f, -EOPNOTSUPP, "%s", find_ignored_field(what, found));
-	} else {
+	else
 		*listed = *found;
-	}
 	roster_free(&r);
 	return rc;
 }

@@ -1,7 +1,7 @@
 /* Replaces the mount and the node by the installed programs.
  *
- * A mount is mounted again only if it cannot hand over: its raftfs is too old, or an option has
- * changed that the kernel fixes when it mounts. */
+ * A mount is mounted again only if it cannot hand over, because an option has changed that the kernel
+ * fixes when it mounts. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -126,19 +126,14 @@ static int wait_for_locks(const struct host *h, struct rfs_err *err)
 
 /* ---- planning the replacement of the mount ---- */
 
-/* Get the mount options that a handover would use. -EOPNOTSUPP: the runner cannot hand over. */
+/* Get the mount options that a handover would use. */
 static int find_handover_options(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
                                  struct rfs_err *err)
 {
 	if (!h->foreground)
 		return host_get_service_options(h, options, err);
 	host_mount_options(h, options);
-	if (host_control(h, RUNNER_CAN_HAND_OVER, HOST_MOUNT, err) == 0)
-		return 0;
-	return err->code != -EIO ? err->code
-	                         : rfs_err_set(err, -EOPNOTSUPP,
-	                                       "the raftctl that runs with --foreground is too old "
-	                                       "for a handover");
+	return 0;
 }
 
 /* Ask the installed raftfs whether it could take over. -EOPNOTSUPP: no; it needs a new mount. */
@@ -258,27 +253,36 @@ static bool is_own_mount(const struct wire_mount *m, const void *ctx)
 	       strcmp(m->mount_point, own->mount_point) == 0;
 }
 
-/* Returns false if no node has told this host about the mounts of all hosts. */
-static bool find_old_hosts(const struct host *h, struct old_hosts *hosts)
+/* Find the hosts that still need the upgrade. *sees_all is false if no node has told this host about the mounts of all
+ * hosts. Fails if the installed release could not talk to a node or, unless `force` is set, to a mount. */
+static int find_old_hosts(const struct host *h, bool force, struct old_hosts *hosts, bool *sees_all,
+                          struct rfs_err *err)
 {
 	struct own_mount own = {.mount_point = h->mount};
 	struct cluster *c = host_connect(h, NULL);
 	struct mount_list mounts;
 	const struct survey *s;
-	bool sees_all;
+	int rc;
 
+	*sees_all = false;
 	if (c == NULL)
-		return false;
+		return 0;
 	own.host = cluster_cert_name(c);
 	(void)gethostname(own.hostname, sizeof(own.hostname) - 1);
 	s = cluster_survey(c, SURVEY_MS, SURVEY_MS);
 	mount_list_fetch(c, s, &mounts);
 	old_hosts_add_nodes(hosts, s, h->id);
 	old_hosts_add_mounts(hosts, s, &mounts, is_own_mount, &own);
-	sees_all = mounts.is_known && !cluster_is_limited(c);
+	*sees_all = mounts.is_known && !cluster_is_limited(c);
+	rc = old_hosts_check_nodes(s, err);
+	if (rc == 0 && !force)
+		rc = old_hosts_check_mounts(&mounts, err);
 	free(mounts.at);
 	host_disconnect(h, c);
-	return sees_all;
+	if (rc == 0)
+		return 0;
+	err->code = -EIO;
+	return rfs_err_prefix(err, "nothing was changed");
 }
 
 /* ---- the node, and the whole command ---- */
@@ -295,21 +299,22 @@ static int check_quorum(const struct host *h, struct rfs_err *err)
 	                   rc == RFS_ENOQUORUM ? ". Run 'raftctl doctor', or add --force" : "");
 }
 
-/* raftd accepts any protocol_version_max in its cluster file, but then fails on data of a newer version. If the file or
- * the cluster's version is unknown, the check passes. */
-static int check_pinned_version(const struct host *h, struct rfs_err *err)
+/* Check that the installed release accepts the cluster file. raftd accepts a protocol_version_max that is below the
+ * cluster's version, but then fails on its data. If the cluster's version is unknown, that part of the check passes. */
+static int check_cluster_file(const struct host *h, struct rfs_err *err)
 {
 	struct config *cfg = mem_alloc(sizeof(*cfg));
-	struct rfs_err ignored = {0};
 	struct host_view view;
 	char path[PATH_MAX];
-	const bool is_pinned =
-	        config_load(cfg, host_config_path(h, HOST_CLUSTER_FILE, path), &ignored) == 0 &&
-	        config_pins_version(cfg);
-	const uint32_t pin = is_pinned ? cfg->protocol_version_max : 0;
+	const int rc = config_load(cfg, host_config_path(h, HOST_CLUSTER_FILE, path), err);
+	const uint32_t pin = rc == 0 && config_pins_version(cfg) ? cfg->protocol_version_max : 0;
 
 	free(cfg);
-	if (!is_pinned || host_view_node(h, h->id, &view, &ignored) != 0 ||
+	if (rc != 0) {
+		err->code = -EIO;
+		return rfs_err_prefix(err, "nothing was changed");
+	}
+	if (pin == 0 || !host_has_node(h) || host_view_node(h, h->id, &view, &(struct rfs_err){0}) != 0 ||
 	    view.cluster_version <= pin)
 		return 0;
 	return rfs_err_set(err, -EIO,
@@ -334,8 +339,7 @@ static int replace_programs(struct host *h, bool force, struct rfs_err *err)
 {
 	enum mount_plan plan = PLAN_START;
 
-	if (host_try_programs(h, !force, err) != 0 ||
-	    (host_has_node(h) && check_pinned_version(h, err) != 0) ||
+	if (host_try_programs(h, !force, err) != 0 || check_cluster_file(h, err) != 0 ||
 	    (host_has_node(h) && !force && check_quorum(h, err) != 0) ||
 	    (!h->is_witness && plan_mount(h, force, &plan, err) != 0))
 		return err->code;
@@ -356,6 +360,7 @@ int host_upgrade(struct host *h, bool force, struct old_hosts *others, bool *see
                  struct rfs_err *err)
 {
 	/* Ask now, because a node that restarts forgets the mounts. */
-	*sees_all = find_old_hosts(h, others);
-	return host_check_interrupt(err) != 0 ? err->code : replace_programs(h, force, err);
+	if (find_old_hosts(h, force, others, sees_all, err) != 0 || host_check_interrupt(err) != 0)
+		return err->code;
+	return replace_programs(h, force, err);
 }

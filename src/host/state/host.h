@@ -49,7 +49,7 @@ enum runner_action {
 	RUNNER_STOP, /* if it runs, and wait for its end */
 	RUNNER_CHECK,         /* return an error if it has failed since its start */
 	RUNNER_REMOVE,        /* stop both programs permanently */
-	RUNNER_CAN_HAND_OVER, /* does nothing, but the --foreground of an older release refuses it */
+	RUNNER_CAN_HAND_OVER, /* does nothing; the raftctl of release 1.3.0 sends it before a handover */
 	RUNNER_HAND_OVER, /* start the installed raftfs, and wait until it has taken the mount over */
 };
 

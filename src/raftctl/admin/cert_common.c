@@ -5,7 +5,6 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../cluster/cluster.h"
-#include "../../model/features.h"
 #include "../../tls/host_files.h"
 
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err)
@@ -65,12 +64,8 @@ int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
 int cert_get_rights(struct ctl *ctl, struct access_table **rights)
 {
 	struct buf bytes = {0};
-	/* This STATFS is sent only to learn the cluster's protocol version, which every reply carries. */
-	int status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
+	int status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &bytes);
 
-	if (status != CTL_DONE || client_protocol_version(ctl->cluster->client) < FEATURE_ROSTER)
-		return status;
-	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &bytes);
 	if (status == CTL_DONE && (*rights = access_decode(bytes.data, bytes.len)) == NULL)
 		status = ctl_error(ctl, CTL_NO,
 		                   "the access rules in the leader's reply are damaged");

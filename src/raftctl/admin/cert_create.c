@@ -14,7 +14,6 @@
 #include "../../client/uv/enroll.h"
 #include "../../host/setup/host_tokens.h"
 #include "../../model/access.h"
-#include "../../model/features.h"
 #include "../../tls/authority.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
@@ -209,8 +208,7 @@ static void list_files_and_nodes(struct creation *c)
 		           n->host, n->port);
 }
 
-/* Add the certificate `name` to each of the comma-separated `groups`. Fails if the cluster's protocol version is too
- * old for groups. */
+/* Add the certificate `name` to each of the comma-separated `groups`. */
 static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 {
 	struct access_change c = {ACCESS_JOIN,
@@ -223,12 +221,6 @@ static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 		return ctl_error(ctl, CTL_REFUSED,
 		                 "--group: permission denied: this needs an admin certificate "
 		                 "(--cert FILE --key FILE)");
-	/* This STATFS is sent only to learn the cluster's protocol version, which every reply carries. */
-	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
-	if (status != CTL_DONE)
-		return status;
-	if (client_protocol_version(ctl->cluster->client) < FEATURE_ROSTER)
-		return ctl_error(ctl, CTL_NO, ROSTER_NEEDS_UPGRADE);
 	for (const char *at = groups; *at != '\0'; at += strspn(at, ",")) {
 		c.member.group = (struct fs_str){at, (uint32_t)strcspn(at, ",")};
 		at += c.member.group.len;

@@ -54,8 +54,7 @@ static void print_hosts(const struct ctl *ctl, const struct survey *s,
 
 static bool has_history(const struct wire_status *st)
 {
-	return st != NULL && st->protocol_version >= FS_VERSION_0_2 &&
-	       st->history.mode != PAST_INHERIT;
+	return st != NULL && st->history.mode != PAST_INHERIT;
 }
 
 static void put_history(struct buf *out, const struct wire_status *st)
@@ -356,7 +355,7 @@ static const char details[] =
         "  commit     index of the last entry that the node knows to be committed\n"
         "  applied    index of the last entry that the node has applied\n"
         "  digest     checksum of the state: nodes with equal `applied` must have equal digests\n"
-        "  protocol   protocol version; \"1 of 2\": the cluster uses 1, the node supports 2\n"
+        "  protocol   protocol version; \"9 of 10\": the cluster uses 9, the node supports 10\n"
         "  reachable  whether the node responded; \"disk full\": changes that need space fail;\n"
         "             \"diverged\": its data differs from that of other nodes; \"rolled back\":\n"
         "             it lost changes that it once had, and is catching up\n"
@@ -367,7 +366,7 @@ static const char details[] =
         "  no leader  it cannot reach a leader, so calls wait or fail\n"
         "  lost       no node hears from it: it is dead or cut off; listed for a day\n"
         "  unmounted  it was stopped, and its host has no other mount\n"
-        "  unknown    no report reaches the nodes that respond; older releases send none\n"
+        "  unknown    no report reaches the nodes that respond\n"
         "\n"
         "A line for each standby says how far it is behind (\"behind_seconds\"). The standby\n"
         "has all acknowledged changes that are older than that.\n"

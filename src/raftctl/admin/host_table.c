@@ -5,7 +5,6 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../base/mem.h"
-#include "../../model/features.h"
 #include "../../wire/link/fault_text.h"
 #include "../../wire/link/quality.h"
 #include "../core/output.h"
@@ -249,7 +248,7 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 {
 	struct buf text = {0};
 	size_t faulty = 0;
-	bool all_report = false;
+	const bool all_report = !mount_list_may_miss_reports(s);
 
 	if (mount_list_is_unread(mounts)) {
 		buf_printf(&text, MOUNT_LIST_UNREAD);
@@ -260,12 +259,6 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 		judge_mount_links(mounts, v);
 		judge_lost_locks(mounts, v);
 	}
-	/* Mounts of old releases do not send their status to the nodes, so their state is unknown. That is normal
-	 * during an upgrade. An unknown state is a fault only if the protocol version is at least
-	 * FEATURE_MOUNT_REPORTS. */
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		all_report |= n->reachable && n->status.protocol_version >= FEATURE_MOUNT_REPORTS;
-	all_report &= !mount_list_may_miss_reports(s);
 	for (size_t i = 0; i < mounts->n; i++)
 		faulty += mounts->at[i].state != WIRE_MOUNT_OK &&
 		          (mounts->at[i].state != WIRE_MOUNT_UNKNOWN || all_report);

@@ -62,9 +62,7 @@ static void print_plan(const char *dir, const struct survivor_plan *p)
 		(void)printf("This node's data replaces the data of the kept nodes, even if theirs "
 		             "is newer.\n"
 		             "Each node first saves the changes that only it has. 'raftctl doctor' "
-		             "shows how to merge them.\n"
-		             "A node of release 0.3 to 1.1 only keeps its old store, as "
-		             "store.replaced-TIME.\n");
+		             "shows how to merge them.\n");
 	(void)printf("Unconfirmed changes may appear: this node will apply its whole log, although "
 	             "the last entries may\nnever have been acknowledged.\n");
 	if (p->removed.n > 0)

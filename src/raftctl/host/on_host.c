@@ -65,7 +65,7 @@ static bool lacks_witness(struct cluster *c)
 			return false;
 		voters += !st->members[i].learner;
 	}
-	return voters == 2 && st->protocol_version >= FS_VERSION_0_4;
+	return voters == 2;
 }
 
 /* Print the join command for the next host. An error here does not fail the setup. Scripts rely on that command

@@ -37,8 +37,7 @@ static int confirm_rules(struct ctl *ctl, const char *key)
 		if (d->n_rules > 0 && (d == top || access_path_is_below(d->path, top->path)) &&
 		    n++ == 0)
 			first = d;
-	if (first != NULL && top->parent != NULL &&
-	    client_protocol_version(ctl->cluster->client) >= FS_VERSION_0_3)
+	if (first != NULL && top->parent != NULL)
 		status = ctl_confirm_if_typed(
 		        ctl,
 		        "this also removes the rules of %.*s%s. A new directory with "

@@ -147,11 +147,9 @@ static int hold_during_program(struct holding *h, char *const argv[])
 
 static int hold_key(struct holding *h, char *const argv[])
 {
-	int status = ctl_modes_fit_version(h->ctl, h->key, &h->modes), rc;
+	const int rc = store_key(h, NULL);
+	int status = CTL_DONE;
 
-	if (status != CTL_DONE)
-		return status;
-	rc = store_key(h, NULL);
 	if (rc != 0)
 		return ctl_failed(h->ctl, h->key, rc, true);
 	if (argv != NULL)

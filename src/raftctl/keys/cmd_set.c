@@ -71,11 +71,6 @@ static int set_run(struct ctl *ctl)
 		rc = ctl_condition_take(ctl, key, &only_if);
 	if (rc == 0)
 		rc = ctl_modes_take(ctl, &put.modes);
-	/* This saves a round trip while the version is requested. */
-	if (rc == 0 && (value != NULL || access(file, R_OK) == 0))
-		client_prepare_session(ctl->cluster->client);
-	if (rc == 0)
-		rc = ctl_modes_fit_version(ctl, key, &put.modes);
 	if (rc != 0)
 		return rc;
 	if (value == NULL)

@@ -20,8 +20,7 @@
 /* Limits for the values that are requested at a time. */
 #define VALUES_WINDOW       256u
 #define VALUES_WINDOW_BYTES (16u << 20)
-/* The window starts at this size, and grows by each printed value. Older nodes answer the reads of a round in reverse
- * order, so the first line waits for the whole first window. */
+/* The window starts at this size, and grows by each printed value. */
 #define FIRST_WINDOW_BYTES (128u << 10)
 
 struct listing {

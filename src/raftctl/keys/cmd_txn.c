@@ -241,8 +241,6 @@ static int txn_run(struct ctl *ctl)
 	if (status == CTL_DONE)
 		status = parse_text(t, (char *)text.data);
 	if (status == CTL_DONE)
-		status = ctl_modes_fit_version(ctl, "txn", &t->modes);
-	if (status == CTL_DONE)
 		status = run_transaction(t);
 	buf_free(&t->steps);
 	buf_free(&text);

@@ -7,7 +7,6 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../base/sentence.h"
-#include "../../model/features.h"
 #include "../admin/admin.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
@@ -60,9 +59,6 @@ static const struct {
         {-EPERM,
          "the leader accepts connections without TLS, to which access rules do not apply. Set mode "
          "= \"required\" in [tls] of each node's cluster file, and restart the nodes"},
-        {-EOPNOTSUPP, "the cluster's protocol version does not support access rules yet. Upgrade "
-                      "all nodes, and remove protocol_version_max from their cluster files. "
-                      "'raftctl status' shows the versions"},
         {RFS_EUNKNOWN, "the cluster did not confirm the change in time, but may still apply it. It "
                        "is safe to run the command again"},
 };
@@ -70,9 +66,7 @@ static const struct {
 int rights_change(struct rights *r, const struct fs_op *op, const char *what, bool *changed)
 {
 	struct fs_result result;
-	int rc = client_protocol_version(r->ctl->cluster->client) >= FEATURE_RIGHTS
-	                 ? cluster_change(r->ctl->cluster, *op, NULL, &result)
-	                 : -EOPNOTSUPP;
+	int rc = cluster_change(r->ctl->cluster, *op, NULL, &result);
 
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (reasons[i].code == rc)

@@ -1,10 +1,8 @@
 /* The command 'raftctl prefer': shows and sets the nodes that are preferred as the leader. */
 #include "../../base/log.h"
-#include "../../model/features.h"
 #include "../admin/admin.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../../cluster/old_protocol.h"
 
 #define GRACE_MS 500u
 
@@ -61,7 +59,6 @@ static int prefer_run(struct ctl *ctl)
 	const bool is_cleared = ctl_has_option(ctl, OPT_NONE);
 	const struct wire_status *st;
 	struct rfs_err err = {0};
-	struct failure f = {0};
 	const struct survey *s;
 	int status = CTL_DONE;
 
@@ -73,14 +70,6 @@ static int prefer_run(struct ctl *ctl)
 		return ctl_error(ctl, CTL_REFUSED, "%s", err.msg);
 	if (st == NULL)
 		return ctl_error(ctl, CTL_NO_ANSWER, "no node responds. See 'raftctl status'");
-	/* Do not send the request to a leader of an older release, which would misread it as a membership change. */
-	if ((is_cleared || ctl->args.n_operands > 0) &&
-	    st->protocol_version_max < FEATURE_STANDBYS) {
-		(void)old_protocol_fail(ctl->cluster, &f,
-		                        "preferred leaders need protocol version %d (raftfs 1.1.0)",
-		                        FEATURE_STANDBYS);
-		return ctl_report(ctl, &f);
-	}
 	if (is_cleared || ctl->args.n_operands > 0)
 		status = set_preferred(ctl, s, &ask);
 	else

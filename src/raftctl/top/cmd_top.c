@@ -32,8 +32,6 @@ static int explain_silence(struct ctl *ctl, const struct top_round *r)
 {
 	if (r->refusal.code != 0)
 		return ctl_error(ctl, CTL_REFUSED, "%s", r->refusal.msg);
-	if (has_node(r, TOP_NODE_TOO_OLD))
-		return ctl_error(ctl, CTL_NO, "top: this needs a node of release 1.3.0 or later");
 	return ctl_error(ctl, CTL_NO_ANSWER,
 	                 "no node%s responds. To find the cause, run: raftctl doctor",
 	                 has_node(r, TOP_NODE_WITHOUT_DATA) ? " with usable data" : "");
@@ -148,7 +146,7 @@ static const char details[] =
         "busiest key, and per_second. A file has the same fields, with its busiest program. A\n"
         "lock has key, mode, holder, waiter, and the number of requests that are waiting.\n"
         "\n"
-        "Exit codes: 0 ended by q, or printed; 1 the nodes are too old; 2 wrong usage; 3 no\n"
+        "Exit codes: 0 ended by q, or printed; 2 wrong usage; 3 no\n"
         "node responds; 4 permission denied.\n";
 
 const struct ctl_command cmd_top = {

@@ -43,8 +43,6 @@ void top_round_begin(struct top_round *r, struct cluster *c, const struct survey
 		(void)snprintf(n->host, sizeof(n->host), "%s", name);
 		if (!nodes[i]->reachable)
 			n->state = TOP_NODE_SILENT;
-		else if (!nodes[i]->status.answers_top)
-			n->state = TOP_NODE_TOO_OLD;
 		else
 			client_ask_top(c->client, &nodes[i]->at, timeout_ms, &n->report, on_answer,
 			               n);

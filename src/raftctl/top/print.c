@@ -23,7 +23,6 @@ static double per_second(const struct activity_counts *rates, enum activity_colu
 static const char *state_name(enum top_node_state state)
 {
 	switch (state) {
-	case TOP_NODE_TOO_OLD: return "runs a release before 1.3.0";
 	case TOP_NODE_WITHOUT_DATA: return "has no usable data";
 	case TOP_NODE_ANSWERED: return NULL;
 	case TOP_NODE_ASKED:

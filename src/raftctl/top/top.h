@@ -14,7 +14,6 @@ enum top_node_state {
 	TOP_NODE_ASKED,
 	TOP_NODE_ANSWERED,
 	TOP_NODE_SILENT,
-	TOP_NODE_TOO_OLD,
 	TOP_NODE_WITHOUT_DATA, /* damaged, or not caught up yet */
 };
 

@@ -7,7 +7,6 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../model/features.h"
 #include "../../raft/conf.h"
 #include "../../roster/roster.h"
 #include "rollback.h"
@@ -401,10 +400,7 @@ static void decide(struct comparison *cm)
 
 /* Suppose that this node's data conflicts with a member's, and no quorum has agreed with this node yet. This node then
  * accepts Raft messages only from peers that are proved to have the same data. A peer that merely reports no conflict
- * may have missed it, because it has no digest to compare.
- *
- * Peers with a version below FEATURE_COMPARISON cannot compare their data, so their messages are accepted without that
- * check. A peer of unknown version is treated likewise while the cluster's protocol version is below FEATURE_COMPARISON. */
+ * may have missed it, because it has no digest to compare. */
 bool comparison_admits(struct comparison *cm, raft_id id)
 {
 	const struct peer_record *peer = find_peer(cm, id);
@@ -413,11 +409,7 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 		return false;
 	if (core_is_diverged(cm->core) || (is_in_doubt(cm) && (peer == NULL || !peer->agrees)))
 		return false;
-	if (peer != NULL && (peer->differs_at != 0 || link_of(cm, peer)->is_admitted))
-		return peer->differs_at == 0;
-	return core_opts(cm->core)->protocol_version_max < FEATURE_COMPARISON ||
-	       (core_version_of(cm->core, id) < FEATURE_COMPARISON &&
-	        outline_version(core_outline(cm->core)) < FEATURE_COMPARISON);
+	return peer != NULL && peer->differs_at == 0 && link_of(cm, peer)->is_admitted;
 }
 
 /* After finding a conflict, this node ignores each other peer until that peer agrees with it again. That normally takes
@@ -461,7 +453,7 @@ static uint64_t choose_pause_ms(const struct comparison *cm, raft_id id, const s
  * message is then lost, but the attempt makes src/node/ open a connection, even to a node that is not a member. */
 static void send_comparison(struct comparison *cm, const struct peer_record *peer, bool is_answer)
 {
-	const uint32_t version = core_version_of(cm->core, peer->id);
+	const bool is_connected = core_version_of(cm->core, peer->id) != 0;
 	const struct raft_status st = core_status(cm->core);
 	struct link *link = link_of(cm, peer);
 	struct wire_comparison m = {.challenge = link->challenge,
@@ -478,10 +470,7 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	                            .differs_at = peer->differs_at,
 	                            .confirms = link->confirms};
 
-	if (core_opts(cm->core)->protocol_version_max < FEATURE_COMPARISON ||
-	    core_is_inactive(cm->core) ||
-	    (version < FEATURE_COMPARISON && (version != 0 || !is_answer)) ||
-	    comparison_is_paused(cm))
+	if (core_is_inactive(cm->core) || (!is_connected && !is_answer) || comparison_is_paused(cm))
 		return;
 	/* An excluded node must not make the remaining nodes suspect their own data. */
 	if (cm->is_left_out)

@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 #include "../../base/mem.h"
-#include "../../model/features.h"
 #include "../../raft/conf.h"
 
 /* A node is considered unreachable if no message from it arrives for this time plus an election timeout. A running node
@@ -142,30 +141,13 @@ bool peer_health_is_recent(const struct peer_health *ph, raft_id id, uint64_t he
 	return core_raft_ms(ph->core) < heard_ms + limit_ms;
 }
 
-/* Before FEATURE_COMPARISON, followers send each other no periodic messages. For such a pair, an open connection counts as
- * a sign of life. */
-static bool is_connected_without_comparisons(const struct peer_health *ph, raft_id id)
-{
-	const uint32_t version = id != core_id(ph->core) ? core_version_of(ph->core, id) : 0;
-
-	return version != 0 && !core_leads(ph->core) &&
-	       (version < FEATURE_COMPARISON ||
-	        core_opts(ph->core)->protocol_version_max < FEATURE_COMPARISON);
-}
-
 size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CONTACTS_MAX])
 {
-	raft_id members[3 * RAFT_MEMBERS_MAX];
-	const size_t n_members = raft_conf_members(core_conf(ph->core), members);
 	size_t n = 0;
 
 	for (const struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
-		if (p->id != 0 && peer_health_is_recent(ph, p->id, p->heard_ms) &&
-		    !is_connected_without_comparisons(ph, p->id))
+		if (p->id != 0 && peer_health_is_recent(ph, p->id, p->heard_ms))
 			ids[n++] = p->id;
-	for (size_t i = 0; i < n_members && n < WIRE_CONTACTS_MAX; i++)
-		if (is_connected_without_comparisons(ph, members[i]))
-			ids[n++] = members[i];
 	return n;
 }
 

@@ -42,7 +42,7 @@ uint64_t peer_health_silence_ms(const struct peer_health *ph, raft_id id);
 bool peer_health_is_recent(const struct peer_health *ph, raft_id id, uint64_t heard_ms);
 /* Get the nodes from which messages arrive. Returns their number. */
 size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CONTACTS_MAX]);
-/* Returns the last health report of node `id`, or NULL if there is no recent one. Releases before 1.0.0 send none. */
+/* Returns the last health report of node `id`, or NULL if there is no recent one. */
 const struct wire_health *peer_health_of(const struct peer_health *ph, raft_id id);
 /* Whether node `id` has sent a recent health report that shows no problem with its disk or data. */
 bool peer_health_is_sound(const struct peer_health *ph, raft_id id);

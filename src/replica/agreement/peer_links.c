@@ -400,7 +400,7 @@ static bool is_much_faster(const struct peer_links *pl, raft_id id)
 
 /* Whether the links of follower `id` may be about as slow as this leader's, so that a leadership transfer would not
  * help. If the follower has not reported its speed yet, assume that its links are as slow, but only for SPEED_WAIT_MS.
- * The leader cannot wait forever, because a node that runs raftfs 1.1.0 never reports a speed. */
+ * The leader cannot wait forever, because the report may never come. */
 static bool may_be_as_slow(const struct peer_links *pl, raft_id id)
 {
 	const uint64_t kbit_s = majority_kbit_s(pl, id);

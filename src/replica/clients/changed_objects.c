@@ -151,11 +151,8 @@ void changed_objects_list(struct changed_objects *co, struct store *s, struct fs
 static void grant_inode(struct changed_objects *co, const struct object_inode *n,
                         struct wire_grant *grant)
 {
-	struct object_inode sent = *n;
-
-	sent.stays_if_empty = false; /* the mount may be too old for this flag */
 	buf_clear(&co->inodes);
-	object_inode_put(&co->inodes, &sent);
+	object_inode_put(&co->inodes, n);
 	grant->inodes = co->inodes.data;
 	grant->inodes_len = (uint32_t)co->inodes.len;
 }

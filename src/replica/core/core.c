@@ -8,7 +8,6 @@
 #include "../../base/fiber.h"
 #include "../../base/mem.h"
 #include "../../base/no_room.h"
-#include "../../model/features.h"
 #include "../../raft/clock.h"
 #include "../../store/check.h"
 #include "../../wire/link/backlog.h"
@@ -272,8 +271,7 @@ bool core_store_is_held(const struct core *c)
  * the date may jump between its first commands. */
 static void start_steady_clock(struct core *c)
 {
-	if (c->steady.ns != 0 || c->store == NULL || c->is_mid_entry || !core_leads(c) ||
-	    store_version(c->store) < FS_VERSION_0_2)
+	if (c->steady.ns != 0 || c->store == NULL || c->is_mid_entry || !core_leads(c))
 		return;
 	c->steady.ns = c->date_ns;
 	c->steady.mono_ns = c->mono_ns;
@@ -437,7 +435,7 @@ static void note_commit(struct core *c, const struct raft_entry *appended)
 {
 	const raft_index commit = core_status(c).commit;
 
-	if (!outline_has_store(c->outline) || outline_version(c->outline) < FEATURE_ANCESTRY)
+	if (!outline_has_store(c->outline))
 		return;
 	if (c->noted_commit < core_applied(c))
 		c->noted_commit = core_applied(c);
@@ -608,9 +606,19 @@ bool core_leads(const struct core *c)
 	return c->role == RAFT_LEADER && c->damage.code == 0;
 }
 
-bool core_is_up_to_date(const struct core *c)
+bool core_has_old_protocol(const struct core *c)
+{
+	return outline_version(c->outline) < FS_VERSION_MIN;
+}
+
+bool core_has_applied_earlier_terms(const struct core *c)
 {
 	return core_applied(c) >= c->term_start;
+}
+
+bool core_is_up_to_date(const struct core *c)
+{
+	return core_has_applied_earlier_terms(c) && !core_has_old_protocol(c);
 }
 
 uint64_t core_led_since_ms(const struct core *c)

@@ -78,7 +78,7 @@ void repair_take_report(struct repair *rp, const struct wire_snapshot_ack *repor
 		return;
 	if (core_applied(core) > report->next)
 		snapshots_start(rp->snapshots, report->from);
-	else if (core_status(core).last.index == report->next)
+	else if (core_status(core).last.index == report->next && !core_has_old_protocol(core))
 		changes_add_own(rp->changes, &harmless);
 }
 

@@ -323,8 +323,7 @@ static void time_acknowledgements(struct slow_disk *s)
 /* Choose the next leader: among the voters with a much faster disk, the one that acknowledges entries soonest. Returns
  * 0 if there is none, or if its acknowledgements take longer than a sync of this node's disk.
  *
- * Nodes before release 0.3.0 do not report the speed of their disks, so they are never chosen. If a slow node becomes
- * the leader again, by an election or a transfer, it hands the leadership over again. */
+ * If a slow node becomes the leader again, by an election or a transfer, it hands the leadership over again. */
 static raft_id choose_successor(const struct slow_disk *s)
 {
 	const uint64_t now_ns = core_now_ns(s->core);

@@ -227,13 +227,11 @@ void space_send_report_to(const struct space *s, raft_id id, struct wire_room r)
 
 void space_send_report(const struct space *s, struct wire_room r)
 {
-	const bool is_for_all = r.sync_us == 0 && r.disk_error == 0;
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	size_t n = raft_conf_members(core_conf(s->core), ids);
 
 	for (size_t i = 0; i < n; i++)
-		if (ids[i] != core_id(s->core) &&
-		    (is_for_all || core_version_of(s->core, ids[i]) >= FS_VERSION_0_3))
+		if (ids[i] != core_id(s->core))
 			space_send_report_to(s, ids[i], r);
 }
 
@@ -512,7 +510,7 @@ uint64_t space_freeing_bytes_max(const struct space *s)
 /* ---- freeing the space of deleted files ---- */
 
 /* Whether the leader should propose an entry that frees deleted data. Lingering files (deleted, but
- * kept for a while) count only if clients are idle or space is short: client changes free them. */
+ * kept for a while) count only if clients are idle: client changes free them. */
 static bool has_to_free(const struct space *s)
 {
 	const struct store *store = core_store(s->core);
@@ -522,8 +520,7 @@ static bool has_to_free(const struct space *s)
 	store_get_freeing(store, &f);
 	return f.contents > 0 || f.trees > 0 || f.has_pending_unlinks ||
 	       (store_has_to_sort(store) && !is_tight(s)) ||
-	       (quiet && store_has_to_free(store, core_date_ns(s->core))) ||
-	       (is_tight(s) && store_lingering(store) > 0 && store_version(store) < FS_VERSION_0_2);
+	       (quiet && store_has_to_free(store, core_date_ns(s->core)));
 }
 
 /* Whether the log needs an entry only to record the time. That is not worth scarce space. */
@@ -539,7 +536,7 @@ static void propose_trim(struct space *s)
 	                         .age_ms = is_tight(s) ? LINGER_SHORT_MS : UINT64_MAX};
 	uint64_t now = core_now_ms(s->core);
 
-	if (!core_leads(s->core) || s->freeing_bytes_max == 0 ||
+	if (!core_leads(s->core) || core_has_old_protocol(s->core) || s->freeing_bytes_max == 0 ||
 	    !(has_to_free(s) || has_to_record_time(s)) ||
 	    (s->trim_proposed && now - s->trim_ms < TRIM_LOST_MS))
 		return;

@@ -37,8 +37,7 @@ uint64_t space_hold_bytes(const struct space *s);
 int space_check_change(struct space *s, const struct wire_request *r,
                        bool (*expects_room)(void *ctx), void *ctx);
 
-/* Add this node's id and room to `r`, and send it to the other members. A report with further fields goes only to
- * members from FS_VERSION_0_3 on. */
+/* Add this node's id and room to `r`, and send it to the other members. */
 void space_send_report(const struct space *s, struct wire_room r);
 void space_send_report_to(const struct space *s, raft_id id, struct wire_room r);
 /* Handle another node's report of how much disk space it has. */

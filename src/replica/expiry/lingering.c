@@ -7,7 +7,6 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../model/features.h"
 #include "linger_table.h"
 
 #define WORK_MS      200u
@@ -77,8 +76,7 @@ static bool begin_lingering(struct lingering *l)
 
 	if (l->has_begun)
 		return true;
-	if (!core_leads(l->core) || store_version(store) < FEATURE_FREE ||
-	    !core_is_up_to_date(l->core))
+	if (!core_leads(l->core) || !core_is_up_to_date(l->core))
 		return false;
 	l->has_begun = true;
 	l->worked_ms = l->due_ms = core_now_ms(l->core);

@@ -7,7 +7,6 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../base/text.h"
-#include "../../model/features.h"
 #include "../../store/large_jobs.h"
 #include "../../store/places.h"
 #include "retention.h"
@@ -90,8 +89,7 @@ void trimming_note_applied(struct trimming *t, const struct fs_op *op)
 
 static bool may_propose(const struct trimming *t)
 {
-	return core_leads(t->core) && core_is_up_to_date(t->core) &&
-	       store_version(core_store(t->core)) >= FEATURE_HISTORY;
+	return core_leads(t->core) && core_is_up_to_date(t->core);
 }
 
 /* ---- full disks ---- */
@@ -254,8 +252,7 @@ static bool propose_drop(struct trimming *t)
 	const struct past_status st = store_past_status(s);
 	const struct retention limits = choose_limits(t, &st);
 	const bool has_work = st.is_dropping || store_past_must_shed(s, limits.now_ns),
-	           can_thin = store_version(s) >= FEATURE_POINT_POLICY && !t->gives_way &&
-	                      st.n_points > 0;
+	           can_thin = !t->gives_way && st.n_points > 0;
 	struct drop_order order = {0};
 	struct fs_op op;
 

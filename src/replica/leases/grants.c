@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../model/features.h"
 #include "range_rights.h"
 #include "listings.h"
 #include "standby_mounts.h"
@@ -25,7 +24,6 @@ struct grants {
 	struct gate *gate;
 	/* Of the current reply: */
 	const struct replica_client *client;
-	uint32_t mount_version; /* wire_lease.version */
 	struct buf inodes, entries, listings;
 	uint64_t names_left, bytes_left; /* for `entries` and their contents */
 	/* Copies, because the store's next read overwrites its result. */
@@ -81,7 +79,6 @@ static bool get_grantable(const struct grants *gr, uint64_t ino, struct object_i
 	n->attr.limit = level < ACCESS_WRITE ? level : 0;
 	if (level < ACCESS_READ) /* the mount must not conclude that a hidden name is absent */
 		n->entries = UINT64_MAX;
-	n->stays_if_empty &= gr->mount_version >= FS_VERSION_1_3;
 	return true;
 }
 
@@ -101,12 +98,11 @@ static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, ui
 	       grant_unless_pinned(gr, l, ino);
 }
 
-static void begin_grant(struct grants *gr, const struct replica_client *c, const struct wire_lease *report)
+static void begin_grant(struct grants *gr, const struct replica_client *c)
 {
 	buf_clear(&gr->inodes);
 	buf_clear(&gr->entries);
 	gr->client = c;
-	gr->mount_version = report->version;
 }
 
 static void finish_grant(struct grants *gr, struct lease *l, struct wire_grant *grant)
@@ -266,7 +262,7 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 		renew_lease(gr, c, report, grant);
 	if (l == NULL || !object_read_is_cacheable(op) || res->err == -EACCES)
 		return;
-	begin_grant(gr, c, report);
+	begin_grant(gr, c);
 	if (object_read_insists(op)) {
 		grant->result = grant_unless_pinned(gr, l, op->ino);
 	} else if (op->kind != FS_OP_LOOKUP) {
@@ -339,16 +335,14 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 	if (l == NULL || res->err != 0)
 		return;
 	reply->grant.previous_version = store_previous_version(core_store(gr->core), res->attr.ino, res->index);
-	begin_grant(gr, c, report);
+	begin_grant(gr, c);
 	for (size_t i = 0; i < f->n && i < CHANGE_ITEMS_MAX; i++)
 		if (object_is_inode(f->items[i].object))
 			(void)grant_inode(gr, l, report->session, f->items[i].object);
 	if (op->kind == FS_OP_MKNOD)
 		(void)grant_inode(gr, l, report->session, res->attr.ino);
 	reply->grant.result = grant_names(gr, l, report->session, op, res);
-	/* After a handover, an older mount may repeat such an UNLOCK. It would take the right for that of flock(2). */
-	if (object_wanted_by_unlock(op) != 0 && report->version >= FEATURE_KEPT_RANGES &&
-	    level_of_mount(gr, op->ino) == ACCESS_WRITE)
+	if (object_wanted_by_unlock(op) != 0 && level_of_mount(gr, op->ino) == ACCESS_WRITE)
 		reply->grant.result = range_rights_may_grant(gr->core, gr->leases, gr->gate, l, op, res) &&
 		                      grant_object(gr, l, report->session, object_wanted_by_unlock(op));
 	if (op->kind == FS_OP_UNLOCK && object_op_is_flock(op) &&

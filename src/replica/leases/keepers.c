@@ -153,8 +153,8 @@ bool keepers_have_work(const struct keepers *ks)
 
 /* ---- requests for locks ---- */
 
-/* Whether any session other than `except` may still hold the lock that was unlocked in entry `index`. Under protocol
- * version 1, an UNLOCK does not record which mount keeps the lock. So this checks all sessions that were opened before
+/* Whether any session other than `except` may still hold the lock that was unlocked in entry `index`. In a very
+ * old log, an UNLOCK does not record which mount keeps the lock. So this checks all sessions that were opened before
  * that entry and may hold unlogged locks. */
 static bool doubts_older_session(const struct keepers *ks, raft_index index, uint64_t except)
 {
@@ -170,10 +170,8 @@ static bool doubts_older_session(const struct keepers *ks, raft_index index, uin
  * A LOCK_BREAK from another session waits until the log has reserved the lock for that mount. Otherwise there would be
  * no lock to break.
  *
- * Protocol version 1 has no reservations. With that version, a request for a kept lock waits in the leader until the
- * silent mounts have reported or their sessions have ended, even with LOCK_NB. `raftctl lock break` does not end that
- * wait. Later changes queue behind the request, except for the expiry of a session. A leader of the second release of
- * 0.1.0 does not wait: it grants the lock when the keeper's cache lease has ended. */
+ * An UNLOCK in a very old log names no keeper, so that lock cannot be reserved. A request for it waits in the leader until
+ * the silent mounts have reported or their sessions have ended, even with LOCK_NB. */
 bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, uint64_t ino)
 {
 	struct store_staying_lock lock;

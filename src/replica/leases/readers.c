@@ -9,7 +9,6 @@
 #include "../../base/hash.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
-#include "../../model/features.h"
 #include "reader_throttle.h"
 
 /* A read-only certificate may cause one log entry every ENTRY_EVERY_MS on average, and a burst of ENTRY_BURST
@@ -148,10 +147,6 @@ int readers_check_change(struct readers *rs, const struct replica_client *c,
 
 	rfs_check(core_leads(rs->core) && is_reader(c));
 	rfs_check(readers_may_send(&q->op));
-	/* A node of an older release could become the leader. It would refuse the reports of a read-only mount, so
-	 * changes would have to wait until the mount's cache lease expires. */
-	if (store_version(core_store(rs->core)) < FEATURE_READER_LEASES)
-		return -EOPNOTSUPP;
 	if (q->op.timeout_ms > READER_SESSION_MS_MAX)
 		return -EINVAL;
 	if (!may_add_entry(rs, c))

@@ -34,9 +34,9 @@ bool readers_owns_session(const struct readers *rs, const struct replica_client 
                           uint64_t session);
 /* Whether `op` opens a session for a cache lease, or closes a session, and has no other effect. */
 bool readers_may_send(const struct fs_op *op);
-/* Check whether the leader may now propose a read-only client's request to open or close a session. Returns -EOPNOTSUPP
- * if the cluster's protocol version is too old, and -EINVAL if the requested timeout is too long. Returns -EUSERS if
- * the certificate has too many sessions, or opens and closes them too often. */
+/* Check whether the leader may now propose a read-only client's request to open or close a session. Returns -EINVAL if
+ * the requested timeout is too long. Returns -EUSERS if the certificate has too many sessions, or opens and closes them
+ * too often. */
 int readers_check_change(struct readers *rs, const struct replica_client *c,
                          const struct wire_request *q);
 

@@ -2,7 +2,6 @@
  * gets no cache lease (standby_mounts.h). */
 #include "standby_mounts.h"
 
-#include "../../model/features.h"
 #include "../../roster/callers.h"
 
 static uint64_t caller_of_node(const struct core *core, raft_id id)
@@ -40,9 +39,9 @@ void standby_mounts_work(struct standby_mounts *sm, const struct core *core)
 	const struct raft_status st = core_status(core);
 
 	/* sm->since_ms is the time since which mounts on standby hosts have certainly been refused cache leases. Leave
-	 * `sm` unset while the Raft configuration is uncommitted. Also leave it unset while the leader may run an older
-	 * release, which grants leases to all mounts. */
-	if (st.conf_index > st.commit || outline_version(core_outline(core)) < FEATURE_STANDBYS)
+	 * `sm` unset while the Raft configuration is uncommitted. Also leave it unset during old log entries, whose
+	 * leader may have granted leases to all mounts. */
+	if (st.conf_index > st.commit || core_has_old_protocol(core))
 		*sm = (struct standby_mounts){0};
 	else if (sm->conf_index != st.conf_index)
 		*sm = (struct standby_mounts){st.conf_index, core_now_ms(core)};

@@ -6,7 +6,6 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../model/features.h"
 
 /* Each time that a quorum confirms the leadership for reads (a *round*), the leader measures the round trip. It uses
  * the shortest of the last ROUNDS to 2 * ROUNDS measurements, because a busy machine inflates most of them. It proposes
@@ -69,8 +68,7 @@ uint64_t tentative_offer_ms(const struct tentative *t)
 	const uint64_t now = core_now_ms(t->core);
 
 	if (t->rounds < ROUNDS_MIN || round_ns < core_opts(t->core)->far_us * 1000ull ||
-	    now < t->paused_until_ms ||
-	    store_version(core_store(t->core)) < FEATURE_TENTATIVE_ENTRIES)
+	    now < t->paused_until_ms)
 		return 0;
 	return now + 2 * round_ns / 1000000 + GRACE_MS;
 }

@@ -6,7 +6,6 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
-#include "../../model/features.h"
 
 #define SHARE_MS 1000u
 /* After this long without a leader, a node assumes that its list of members may be outdated. */
@@ -381,9 +380,7 @@ void addresses_share(struct addresses *as)
 		(void)copy_address(m->reached[m->n_reached++].address, rt->dialed);
 	}
 	for (const struct wire_address *a = m->reached; a < m->reached + m->n_reached; a++)
-		if (core_version_of(as->core, a->id) >= FEATURE_MOVES)
-			core_send(as->core, a->id,
-			          &(struct wire_message){.type = FRAME_ADDRESSES, .addresses = m});
+		core_send(as->core, a->id, &(struct wire_message){.type = FRAME_ADDRESSES, .addresses = m});
 }
 
 /* ---- the log ---- */

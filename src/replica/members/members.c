@@ -77,7 +77,7 @@ bool members_check_nonce(struct members *ms, struct replica_client *c, const str
 	const struct wire_nonce now = {core_status(ms->core).term, ms->nonce_count};
 	const struct wire_admin_reply r = {.id = ask->id, .code = RFS_EBUSYLIMIT, .nonce = now};
 
-	if (!ask->uses_nonce || !needs_nonce(ask->kind) || !core_leads(ms->core) || core_is_inactive(ms->core))
+	if (!needs_nonce(ask->kind) || !core_leads(ms->core) || core_is_inactive(ms->core))
 		return true;
 	if (ask->nonce.term == now.term && ask->nonce.count == now.count)
 		return true;
@@ -214,6 +214,8 @@ int members_change(struct members *ms, const struct raft_conf *conf)
 
 	if (conf->n_old > 0) /* it was made from a configuration that is still changing */
 		return -EBUSY;
+	if (core_has_old_protocol(ms->core))
+		return -EBUSY;
 	incarnations_fill(ms->incarnations, &full);
 	return core_step(ms->core, (struct raft_event){.kind = RAFT_EV_CHANGE, .conf = &full});
 }
@@ -225,7 +227,7 @@ static void begin_probe(struct members *ms, struct replica_client *c, const stru
 	const struct raft_status st = core_status(ms->core);
 	struct probe *p;
 
-	if (next->n_old > 0 || st.conf_index > st.commit ||
+	if (next->n_old > 0 || st.conf_index > st.commit || core_has_old_protocol(ms->core) ||
 	    core_step(ms->core, (struct raft_event){RAFT_EV_PROPOSE, .propose = {&empty, 1}}) != 0) {
 		if (c != NULL)
 			reply_error(ms, c, ask, -EBUSY);

@@ -87,7 +87,8 @@ static bool can_propose(const struct registrar *rg)
 
 	return st.role == RAFT_LEADER && !core_is_inactive(rg->core) && !must_wait_to_retry(rg) &&
 	       outline_applied(core_outline(rg->core)).term == st.term && st.conf_index <= st.commit &&
-	       core_conf(rg->core)->n_old == 0 && !core_is_mid_entry(rg->core) && !is_proposal_pending(rg);
+	       core_conf(rg->core)->n_old == 0 && !core_is_mid_entry(rg->core) && !is_proposal_pending(rg) &&
+	       !core_has_old_protocol(rg->core);
 }
 
 /* Whether a promotion of the learner `id` waits for its probe. It goes ahead even if the learner falls behind again. */
@@ -109,8 +110,7 @@ static bool is_next_voter(const struct registrar *rg, const struct roster_host *
 	const struct raft_conf *conf = core_conf(rg->core);
 	struct raft_peer_status ps;
 
-	if (store_version(core_store(rg->core)) < FS_VERSION_1_1 || h->is_witness ||
-	    !raft_conf_is_learner(conf, h->node_id))
+	if (h->is_witness || !raft_conf_is_learner(conf, h->node_id))
 		return false;
 	if (is_being_promoted(rg, h->node_id))
 		return true;
@@ -122,8 +122,7 @@ static bool is_standby_with_data(const struct registrar *rg, const struct roster
 {
 	struct raft_peer_status ps;
 
-	return store_version(core_store(rg->core)) >= FS_VERSION_1_1 &&
-	       raft_conf_is_standby(core_conf(rg->core), h->node_id) &&
+	return raft_conf_is_standby(core_conf(rg->core), h->node_id) &&
 	       raft_get_peer(core_raft(rg->core), h->node_id, &ps) &&
 	       ps.match >= core_status(rg->core).conf_index;
 }
@@ -214,9 +213,7 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 	roster_encode(next, &b);
 	op.roster.data = b.data;
 	op.roster.data_len = (uint32_t)b.len;
-	if (store_version(core_store(rg->core)) >= FS_VERSION_0_2)
-		roster_put_group_changes(trust_applied(rg->trust), next,
-		                         store_access_table(core_store(rg->core)), &groups);
+	roster_put_group_changes(trust_applied(rg->trust), next, store_access_table(core_store(rg->core)), &groups);
 	op.roster.changes = groups.data;
 	op.roster.changes_len = (uint32_t)groups.len;
 	changes_add_own(rg->changes, &op);
@@ -263,12 +260,10 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
 	}
 }
 
-/* A node of an older release would drop these fields from the roster, and so forget which hosts have the authority's key. A
- * standby gets that key only when it has the data. Until then, its join can be undone without a new authority. */
+/* A standby gets the authority's key only when it has the data. Until then, its join can be undone without a new
+ * authority. */
 static void follow_standby(const struct registrar *rg, struct roster_host *h)
 {
-	if (store_version(core_store(rg->core)) < FS_VERSION_1_1)
-		return;
 	h->is_standby = raft_conf_is_standby(core_conf(rg->core), h->node_id);
 	h->has_stood_by |= is_standby_with_data(rg, h);
 }

@@ -8,20 +8,17 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/shell_line.h"
-#include "../../model/features.h"
 #include "../core/witness.h"
 
 struct roster_requests {
 	struct core *core;
 	struct trust *trust; /* NULL: the cluster does not manage its certificates */
 	struct registrar *registrar;
-	const struct settings *settings;
 	struct log_limit refusals;
 };
 
 struct roster_requests *roster_requests_new(struct core *core, struct trust *trust,
-                                            struct registrar *registrar,
-                                            const struct settings *settings)
+                                            struct registrar *registrar)
 {
 	struct roster_requests *rr = mem_zalloc(sizeof(*rr));
 
@@ -29,7 +26,6 @@ struct roster_requests *roster_requests_new(struct core *core, struct trust *tru
 	rr->core = core;
 	rr->trust = trust;
 	rr->registrar = registrar;
-	rr->settings = settings;
 	return rr;
 }
 
@@ -137,18 +133,6 @@ void roster_requests_enroll(struct roster_requests *rr, const struct replica_enr
 
 _Static_assert(WIRE_TEXT_MAX == ROSTER_GROUPS_BYTES, "a token must hold the groups of a request");
 
-/* Fail with `advice` if the cluster's protocol version is below `needed`. If the leader is about to raise the
- * version, return RFS_EBUSYLIMIT instead, so that the client retries. */
-static int require_version(const struct roster_requests *rr, uint32_t needed, const char *advice,
-                           struct rfs_err *err)
-{
-	const int rc = settings_check_version(rr->settings, needed);
-
-	if (rc == RFS_EBUSYLIMIT)
-		return rfs_err_set(err, rc, "the cluster is still choosing its protocol version");
-	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s", advice);
-}
-
 static int add_token(const struct roster_requests *rr, struct roster *next,
                      const struct wire_admin *ask, struct rfs_err *err)
 {
@@ -161,20 +145,6 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 	                         .created_s = now_s,
 	                         .expires_s = now_s + (int64_t)(ask->period_ms / 1000)};
 
-	/* Older releases do not know a token's groups and service, and would lose them if one of their nodes became the
-	 * leader. So these need a newer protocol version. */
-	if ((ask->groups[0] != '\0' || ask->service[0] != '\0') &&
-	    require_version(rr, FEATURE_ROSTER, ROSTER_NEEDS_UPGRADE, err) != 0)
-		return err->code;
-	if (ask->uses != 0 &&
-	    require_version(rr, FEATURE_FLEET_TOKENS, ROSTER_USES_NEED_UPGRADE, err) != 0)
-		return err->code;
-	if (ask->is_witness &&
-	    require_version(rr, FEATURE_WITNESS, ROSTER_WITNESS_NEEDS_UPGRADE, err) != 0)
-		return err->code;
-	if (ask->learner &&
-	    require_version(rr, FEATURE_STANDBYS, ROSTER_SITES_NEED_UPGRADE, err) != 0)
-		return err->code;
 	if (ask->is_witness && core_conf(rr->core)->n_voters < 2)
 		return rfs_err_set(err, -EINVAL, WITNESS_NEEDS_TWO);
 	memcpy(t.hash, ask->name, sizeof(t.hash));

@@ -9,14 +9,12 @@
 #define RFS_REPLICA_ROSTER_REQUESTS_H
 
 #include "registrar.h"
-#include "settings.h"
 
 struct roster_requests;
 
 /* `trust` and `registrar` are NULL if the cluster does not manage its certificates. */
 struct roster_requests *roster_requests_new(struct core *core, struct trust *trust,
-                                            struct registrar *registrar,
-                                            const struct settings *settings);
+                                            struct registrar *registrar);
 void roster_requests_free(struct roster_requests *rr);
 
 /* Handle the request of a host to join or to leave, and append the answer to `out`. */

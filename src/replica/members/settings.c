@@ -18,9 +18,9 @@ struct settings {
 	struct core *core;
 	struct changes *changes;
 	const struct incarnations *incarnations;
-	uint64_t not_before_ms, history_not_before_ms;
-	/* While the cluster is new: */
-	bool has_delayed_request, has_seen_older_member;
+	uint64_t version_not_before_ms, quota_not_before_ms, history_not_before_ms;
+	uint32_t proposed_version;
+	bool has_delayed_request; /* while the cluster is new */
 };
 
 struct settings *settings_new(struct core *core, struct changes *changes,
@@ -48,7 +48,7 @@ static bool waits_for_absent_member(const struct settings *st, raft_id id)
 {
 	const uint64_t led_ms = core_now_ms(st->core) - core_led_since_ms(st->core);
 
-	if (is_new_cluster(st) && !st->has_seen_older_member)
+	if (is_new_cluster(st))
 		return led_ms < (st->has_delayed_request ? SHORT_WAIT_MS : WAIT_MS);
 	return incarnations_find(st->incarnations, id) != 0 || led_ms < WAIT_MS;
 }
@@ -60,18 +60,6 @@ static uint32_t version_of(const struct settings *st, raft_id id)
 	                                           : core_version_of(st->core, id);
 
 	return version == 0 && !waits_for_absent_member(st, id) ? UINT32_MAX : version;
-}
-
-static void look_for_older_member(struct settings *st)
-{
-	raft_id ids[3 * RAFT_MEMBERS_MAX];
-	size_t n = raft_conf_members(core_conf(st->core), ids);
-
-	for (size_t i = 0; i < n; i++) {
-		const uint32_t version = version_of(st, ids[i]);
-
-		st->has_seen_older_member |= version != 0 && version < FS_VERSION_0_2;
-	}
 }
 
 /* The highest protocol version that all members understand; 0: unknown. */
@@ -109,12 +97,12 @@ int settings_check_version(const struct settings *st, uint32_t needed)
 
 bool settings_delays_request(struct settings *st, const struct fs_op *op)
 {
-	if (!core_leads(st->core) || !is_new_cluster(st) || st->has_seen_older_member)
+	if (!core_leads(st->core) || !is_new_cluster(st))
 		return false;
-	if (fs_op_has(op->kind, FS_CACHEABLE) && fs_op_fits(op, FS_VERSION_MIN))
+	if (fs_op_has(op->kind, FS_CACHEABLE))
 		return false; /* a mount can start at once */
 	st->has_delayed_request = true;
-	return settings_check_version(st, FS_VERSION_0_2) != -EOPNOTSUPP;
+	return true;
 }
 
 /* A removed node receives entries for a few seconds more, and would stop at a version that it does not
@@ -135,20 +123,30 @@ static bool is_older_node_leaving(const struct settings *st, uint32_t version)
 	return false;
 }
 
-static bool propose_version(struct settings *st)
+/* The highest protocol version that the cluster may use now. Members that are down cannot hold it below FS_VERSION_MIN,
+ * because no request would be served until they return. */
+static uint32_t next_version(const struct settings *st)
 {
-	uint32_t now = store_version(core_store(st->core)), next;
+	const uint32_t common = common_version(st);
 
-	if (now >= core_opts(st->core)->protocol_version_max)
-		return false;
-	next = common_version(st);
-	if (next <= now || is_older_node_leaving(st, next))
-		return false;
-	log_info("all members support protocol version %u: raising the version of the cluster from "
-	         "%u",
-	         next, now);
+	return common > FS_VERSION_MIN && !is_older_node_leaving(st, common) ? common : FS_VERSION_MIN;
+}
+
+static void propose_version(struct settings *st)
+{
+	const uint32_t current = store_version(core_store(st->core));
+	const uint64_t now_ms = core_now_ms(st->core);
+	uint32_t next;
+
+	if (current >= core_opts(st->core)->protocol_version_max)
+		return;
+	next = next_version(st);
+	if (next <= current || (next <= st->proposed_version && now_ms < st->version_not_before_ms))
+		return;
+	log_info("raising the protocol version of the cluster from %u to %u", current, next);
 	changes_add_version(st->changes, next);
-	return true;
+	st->proposed_version = next;
+	st->version_not_before_ms = now_ms + RETRY_MS;
 }
 
 static bool propose_quota(struct settings *st)
@@ -161,7 +159,7 @@ static bool propose_quota(struct settings *st)
 	                  .inodes_max = store_quota_inodes_max(store)},
 	};
 
-	if (core_opts(st->core)->quota_bytes == 0 ||
+	if (core_opts(st->core)->quota_bytes == 0 || core_has_old_protocol(st->core) ||
 	    store_quota_bytes_max(store) == core_opts(st->core)->quota_bytes)
 		return false;
 	changes_add_own(st->changes, &op);
@@ -171,32 +169,35 @@ static bool propose_quota(struct settings *st)
 /* First apply the entries of earlier terms: they may already contain the change. */
 static bool may_propose(const struct settings *st)
 {
-	return core_leads(st->core) && core_is_up_to_date(st->core);
+	return core_leads(st->core) && core_has_applied_earlier_terms(st->core);
+}
+
+/* Whether the cluster uses the newest protocol version that all its members support. */
+static bool is_version_settled(const struct settings *st)
+{
+	const uint32_t common = common_version(st);
+
+	return common != 0 && store_version(core_store(st->core)) >= common;
 }
 
 uint64_t settings_wake_ms(const struct settings *st)
 {
-	return is_new_cluster(st) && may_propose(st) &&
-	                       store_version(core_store(st->core)) >= FS_VERSION_0_2
-	               ? st->history_not_before_ms
-	               : UINT64_MAX;
+	return is_new_cluster(st) && may_propose(st) && is_version_settled(st) ? st->history_not_before_ms
+	                                                                       : UINT64_MAX;
 }
 
 void settings_propose(struct settings *st)
 {
 	uint64_t now = core_now_ms(st->core);
-	bool proposed;
 
-	if (is_new_cluster(st))
-		look_for_older_member(st);
 	if (now >= settings_wake_ms(st)) {
 		changes_add_own(st->changes,
 		                &(struct fs_op){FS_OP_PAST_SET, .settings.mode = PAST_ON});
 		st->history_not_before_ms = now + RETRY_MS;
 	}
-	if (!may_propose(st) || now < st->not_before_ms)
+	if (!may_propose(st))
 		return;
-	proposed = propose_version(st);
-	if (propose_quota(st) || proposed)
-		st->not_before_ms = now + RETRY_MS;
+	propose_version(st);
+	if (now >= st->quota_not_before_ms && propose_quota(st))
+		st->quota_not_before_ms = now + RETRY_MS;
 }

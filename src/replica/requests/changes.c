@@ -8,7 +8,6 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../base/spares.h"
-#include "../../model/features.h"
 #include "../../store/past.h"
 #include "../../wire/codec.h"
 #include "batching.h"
@@ -165,15 +164,10 @@ static struct point_policy choose_policy(struct changes *ch, const struct change
  * applied the entries of earlier terms. */
 static void put_stamp(struct changes *ch, struct change *c, const struct fs_op *op)
 {
+	rfs_check(!core_has_old_protocol(ch->core));
 	c->origin.lacks_room = ch->lacks_room;
-	if (store_version(core_store(ch->core)) >= FS_VERSION_0_4)
-		c->origin.point_policy = choose_policy(ch, c, op);
-	if (store_version(core_store(ch->core)) < FS_VERSION_0_3)
-		c->origin.source = (struct change_source){0};
-	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2)
-		wire_put_stamp(&ch->bytes,
-		               core_is_up_to_date(ch->core) ? core_steady_ns(ch->core) : 0,
-		               &c->origin);
+	c->origin.point_policy = choose_policy(ch, c, op);
+	wire_put_stamp(&ch->bytes, core_is_up_to_date(ch->core) ? core_steady_ns(ch->core) : 0, &c->origin);
 }
 
 /* A late copy of a request must not bring a destroyed value back into the log. If the state machine will not execute
@@ -186,7 +180,7 @@ static void strip_if_repeated(struct changes *ch, size_t start, struct change *c
 
 	/* A session's id is the index of the entry that opens it. A suspended session still executes a claim. */
 	if (c->cmd.session == 0 || c->cmd.session > core_applied(ch->core) || object_op_is_claim(op) ||
-	    store_session_is_new(s, c->cmd.session, c->cmd.seq) || store_version(s) < FEATURE_RIGHTS)
+	    store_session_is_new(s, c->cmd.session, c->cmd.seq))
 		return;
 	bare = *op;
 	fs_op_drop_strings(&bare);
@@ -346,13 +340,6 @@ static bool add_if_refused(struct changes *ch, struct change *c, const struct wi
 
 /* ---- adding ---- */
 
-/* A claim does not wait at the gate. So a new leader must know whether the entry can name the caller. */
-static bool must_retry_claim(const struct changes *ch, const struct wire_request *r)
-{
-	return r->origin.caller.is_limited && !core_is_up_to_date(ch->core) &&
-	       store_version(core_store(ch->core)) < FS_VERSION_0_2;
-}
-
 int changes_add(struct changes *ch, struct replica_client *c, const struct wire_request *r)
 {
 	const struct store_cmd cmd = {r->session, r->seq, r->lowest,
@@ -362,7 +349,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 
 	rfs_check(core_leads(ch->core));
 	rfs_check(c->unanswered > 0);
-	if (object_op_is_claim(&r->op) ? must_retry_claim(ch, r) : !has_room_for(ch, c))
+	if (!object_op_is_claim(&r->op) && !has_room_for(ch, c))
 		return RFS_EBUSYLIMIT;
 	change = new_change(ch);
 	change->client = c;

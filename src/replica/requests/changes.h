@@ -23,7 +23,7 @@ bool changes_have_roster(const struct changes *ch);
 /* Whether the leader's own FS_OP_SESSION_EXPIRE was refused since the last call, for example because the log had too much
  * uncommitted data. */
 bool changes_take_refused_session_end(struct changes *ch);
-/* Give a session from before FS_VERSION_0_2 to the certificate that uses it. */
+/* Give a session that has no owner to the certificate that uses it. */
 void changes_add_session_owner(struct changes *ch, uint64_t session, struct fs_caller owner);
 void changes_add_version(struct changes *ch, uint32_t version);
 /* Set store_origin.lacks_room for the next commands. */

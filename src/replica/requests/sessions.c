@@ -7,7 +7,6 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../model/etcd.h"
-#include "../../model/features.h"
 #include "../../store/footprint.h"
 #include "ending_leases.h"
 #include "session_table.h"
@@ -141,7 +140,7 @@ static void propose_expiry(const struct sessions *ss, uint64_t id)
 	const struct store *s = core_store(ss->core);
 	struct fs_op op = {.kind = FS_OP_SESSION_EXPIRE, .session = id};
 
-	if (store_version(s) >= FEATURE_SUSPENSION && store_session_has_client(s, id))
+	if (store_session_has_client(s, id))
 		op.flags = store_session_caches(s, id) ? FS_F_SUSPEND | FS_F_TMPFILE : FS_F_SUSPEND;
 	changes_add_own(ss->changes, &op);
 }

@@ -5,7 +5,7 @@
  * The leader proposes that entry only after a quorum has confirmed its term again. A deposed leader could otherwise
  * append it while its successor renews the session, and commit it after a further election.
  *
- * From FEATURE_SUSPENSION on, that entry only suspends the session of a client. suspensions.h decides
+ * That entry only suspends the session of a client. suspensions.h decides
  * when the session really ends. */
 #ifndef RFS_REPLICA_SESSIONS_H
 #define RFS_REPLICA_SESSIONS_H

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
-#include "../../model/features.h"
 #include "../../raft/conf.h"
 #include "../../wire/fitness.h"
 #include "../agreement/peer_health.h"
@@ -14,7 +13,6 @@ struct site_requests {
 	struct core *core;
 	const struct peer_health *health;
 	struct members *members;
-	const struct settings *settings;
 	const struct standby_lag *lag;
 	/* A switchover request that the leader holds back until each node that will become a voter has responded. */
 	struct {
@@ -25,12 +23,11 @@ struct site_requests {
 };
 
 struct site_requests *site_requests_new(struct core *core, const struct peer_health *health,
-                                        struct members *members, const struct settings *settings,
-                                        const struct standby_lag *lag)
+                                        struct members *members, const struct standby_lag *lag)
 {
 	struct site_requests *sr = mem_alloc(sizeof(*sr));
 
-	*sr = (struct site_requests){core, health, members, settings, .lag = lag};
+	*sr = (struct site_requests){core, health, members, .lag = lag};
 	return sr;
 }
 
@@ -46,13 +43,9 @@ static int check_at_leader(const struct site_requests *sr, const struct wire_adm
 {
 	const struct raft_conf *conf = core_conf(sr->core);
 	const struct raft_status st = core_status(sr->core);
-	int rc;
 
 	if (!core_leads(sr->core))
 		return rfs_err_set(err, RFS_ENOTLEADER, "node %llu is not the leader", ull(st.id));
-	rc = settings_check_version(sr->settings, FEATURE_STANDBYS);
-	if (rc != 0)
-		return rfs_err_set(err, rc, ROSTER_SITES_NEED_UPGRADE);
 	if (conf->n_old > 0 || st.conf_index > st.commit)
 		return rfs_err_set(err, RFS_EBUSYLIMIT, "a membership change is in progress");
 	for (const raft_id *id = ask->members; id < ask->members + ask->n_members; id++) {

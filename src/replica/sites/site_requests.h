@@ -5,15 +5,14 @@
 #define RFS_REPLICA_SITE_REQUESTS_H
 
 #include "../members/members.h"
-#include "../members/settings.h"
+
 #include "standby_lag.h"
 
 struct peer_health;
 struct site_requests;
 
 struct site_requests *site_requests_new(struct core *core, const struct peer_health *health,
-                                        struct members *members, const struct settings *settings,
-                                        const struct standby_lag *lag);
+                                        struct members *members, const struct standby_lag *lag);
 void site_requests_free(struct site_requests *sr);
 
 /* Handle a switchover, takeover or prefer request. Returns false, and does nothing, if `ask` is of any other kind. The

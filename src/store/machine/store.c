@@ -242,7 +242,7 @@ int store_open(struct store **out, const char *dir, const struct store_opts *opt
 	int rc;
 
 	s->opts = *opts;
-	s->version = FS_VERSION_MIN;
+	s->version = FS_VERSION_FIRST;
 	if (s->opts.version_max == 0)
 		s->opts.version_max = FS_VERSION_MAX;
 	s->limits = default_limits;

@@ -121,7 +121,7 @@ int store_execute(struct store *s, const struct fs_op *op, bool changes, struct 
 	int rc;
 
 	if (fs_op_is_write(op->kind) != changes ||
-	    !fs_op_fits(op, changes ? s->version : s->opts.version_max))
+	    !(changes ? older_op_fits(op, s->version) : fs_op_fits(op, s->opts.version_max)))
 		return -EINVAL;
 	if (s->origin.is_refused)
 		return -EACCES;

@@ -62,7 +62,7 @@ static struct store_import *new_import(uint32_t version_max)
 {
 	struct store_import *im = mem_zalloc(sizeof(*im));
 
-	im->version = FS_VERSION_MIN;
+	im->version = FS_VERSION_FIRST;
 	im->version_max = version_max != 0 ? version_max : FS_VERSION_MAX;
 	return im;
 }

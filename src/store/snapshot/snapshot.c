@@ -106,7 +106,7 @@ void store_snapshot_make_bare(struct store_snapshot *sn, uint64_t epoch)
 	}
 	record_put_inode(&value, &root);
 	add_bare_record(sn, record_key(RECORD_INODE, FS_ROOT_INO, 0), &value);
-	if (s->version > FS_VERSION_MIN) {
+	if (s->version > FS_VERSION_FIRST) {
 		record_put_numbers(&value, &s->version, sizeof(s->version));
 		add_bare_record(sn, record_key(RECORD_VERSION, 0, 0), &value);
 	}

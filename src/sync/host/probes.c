@@ -19,7 +19,6 @@
 enum probe_state {
 	PROBE_UNREACHED,
 	PROBE_OUTGOING, /* the node responded, but has not connected back to this host yet */
-	PROBE_OLD_NODE, /* the node responded, but its release is too old to connect back */
 	PROBE_BOTH_WAYS,
 };
 
@@ -79,10 +78,8 @@ static void take_reply(struct probe *p, const struct wire_admin_reply *reply)
 	p->all->result->is_stopped |= is_stopped;
 	if (reply->code == DIAL_BACK_REACHED || (is_stopped && p->all->plan->may_be_stopped))
 		record_success(p, PROBE_BOTH_WAYS);
-	else if (reply->code == DIAL_BACK_FAILED || is_stopped)
-		(void)rfs_err_set(&p->all->incoming_error, reply->code, "%s", reply->text);
 	else
-		p->state = PROBE_OLD_NODE;
+		(void)rfs_err_set(&p->all->incoming_error, reply->code, "%s", reply->text);
 }
 
 static void probe_on_frame(struct net_conn *net, const struct frame *f)
@@ -138,8 +135,7 @@ static void dial_due_targets(struct probes *all, uv_loop_t *loop)
 	static const struct net_handler handler = {probe_on_ready, probe_on_frame, probe_on_close};
 
 	for (struct probe *p = all->each; p < all->each + all->plan->n_targets; p++) {
-		if (p->net != NULL || p->due_ms > clock_mono_ms() || p->state == PROBE_OLD_NODE ||
-		    p->state == PROBE_BOTH_WAYS)
+		if (p->net != NULL || p->due_ms > clock_mono_ms() || p->state == PROBE_BOTH_WAYS)
 			continue;
 		p->dialled_ms = clock_mono_ms();
 		p->net = net_dial(loop, &all->identity, &all->limits, p->target->host,
@@ -147,23 +143,15 @@ static void dial_due_targets(struct probes *all, uv_loop_t *loop)
 	}
 }
 
-/* Count the nodes that this host reached (outgoing), and the nodes that connected back to this host (incoming). Nodes
- * that run an old release cannot connect back. They count as incoming anyway, unless some other node should have
- * connected back and has not done so yet. */
+/* Count the nodes that this host reached (outgoing), and the nodes that connected back to this host (incoming). */
 static struct probe_counts count_reached(const struct probes *all)
 {
 	struct probe_counts counts = {0};
-	bool awaits_answer = false;
-	unsigned n_old = 0;
 
 	for (const struct probe *p = all->each; p < all->each + all->plan->n_targets; p++) {
 		counts.outgoing += p->state != PROBE_UNREACHED;
 		counts.incoming += p->state == PROBE_BOTH_WAYS;
-		n_old += p->state == PROBE_OLD_NODE;
-		awaits_answer |= p->state == PROBE_OUTGOING ||
-		                 (p->state == PROBE_UNREACHED && p->target->was_up);
 	}
-	counts.incoming += awaits_answer ? 0 : n_old;
 	return counts;
 }
 

@@ -3,7 +3,7 @@
  *
  * Frames that fit into the send window (window.h) are sent immediately and unchanged. Other frames wait in a queue with
  * priority classes, or *lanes* (backlog.h). Large frames are sent in pieces, so that small frames can be sent in
- * between. Both ends must have set wire_hello.paces.
+ * between.
  *
  * The pacer has four frame types of its own, which the receiving pacer consumes. A *mark* asks for an acknowledgement,
  * and a *receipt* is that acknowledgement. The payloads:

@@ -9,8 +9,6 @@
 #include "../../../base/mem.h"
 #include "../../../base/text.h"
 #include "../../../cluster/cluster.h"
-#include "../../../cluster/old_protocol.h"
-#include "../../../model/features.h"
 #include "../../core/failed.h"
 
 static int take_mode(const struct ctl *ctl, const char *text, struct fs_modes *m)
@@ -92,33 +90,4 @@ int ctl_modes_take(const struct ctl *ctl, struct cluster_modes *m)
 	if (mode != NULL && take_mode(ctl, mode, &m->more) != CTL_DONE)
 		return CTL_USAGE;
 	return owner != NULL ? take_owner(ctl, owner, &m->more) : CTL_DONE;
-}
-
-int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct cluster_modes *m)
-{
-	const uint32_t masked = m->new_file & ~m->more.umask;
-	struct failure f = {0};
-	int rc = 0;
-
-	/* The client learns the cluster's protocol version from any reply. So send a cheap request: FS_OP_RENEW reads
-	 * no data, and the leader answers it. */
-	if (client_protocol_version(ctl->cluster->client) < FEATURE_MODES)
-		rc = cluster_ask(ctl->cluster, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
-	if (rc != 0)
-		return ctl_failed(ctl, key, rc, true);
-	if (client_protocol_version(ctl->cluster->client) >= FEATURE_MODES)
-		return CTL_DONE;
-	/* Protocol versions before FEATURE_MODES cannot carry --mode and --owner. They cannot carry the mode 0000
-	 * either, because the nodes interpret 0 as the default, 0644. */
-	if (m->more.valid != 0 || masked == 0) {
-		(void)old_protocol_fail(
-		        ctl->cluster, &f,
-		        "%s: nothing was stored: %s protocol version %u, but the cluster uses an "
-		        "older one",
-		        key, masked == 0 ? "this umask needs" : "--mode and --owner need",
-		        FEATURE_MODES);
-		return ctl_report(ctl, &f);
-	}
-	*m = (struct cluster_modes){.new_file = masked};
-	return CTL_DONE;
 }

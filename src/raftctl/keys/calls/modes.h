@@ -18,8 +18,5 @@ bool ctl_find_group(const char *name, uint32_t *gid);
 
 /* Fill `m` from the umask and the options --mode and --owner. Returns 0, or an exit code after printing an error. */
 int ctl_modes_take(const struct ctl *ctl, struct cluster_modes *m);
-/* Ask for the cluster's protocol version, and reduce `m` to what that version supports. Returns 0, or an exit code
- * after printing an error about `key`. */
-int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct cluster_modes *m);
 
 #endif

@@ -250,7 +250,7 @@ static int take_arguments(struct locked_run *r)
 		return status;
 	client_prepare_session(ctl->cluster->client);
 	cluster_resolve_ahead(ctl->cluster, r->key, strlen(r->key));
-	return ctl_modes_fit_version(ctl, r->key, &r->modes);
+	return CTL_DONE;
 }
 
 int lock_run_program(struct ctl *ctl)

@@ -1,56 +1,24 @@
-/* Which protocol version has which feature. The value of a feature is the first version that has it, so code checks
- * `version >= FEATURE_X`, and the store calls store_has(). To understand how an up-to-date cluster behaves, assume that
- * all these checks are true. */
-#ifndef RFS_MODEL_FEATURES_H
-#define RFS_MODEL_FEATURES_H
+/* The protocol versions below FS_VERSION_MIN. No program speaks them, but stored logs and backups use them, and each of
+ * their entries must keep its meaning. */
+#ifndef RFS_STORE_OLDER_VERSIONS_H
+#define RFS_STORE_OLDER_VERSIONS_H
 
-#include "op.h"
+#include "../../model/op.h"
 
-/* Features that a node or a cluster supports. */
-enum cluster_feature {
-	FEATURE_HISTORY = FS_VERSION_0_2,
-	FEATURE_RIGHTS = FS_VERSION_0_2,
-	FEATURE_MODES = FS_VERSION_0_2,   /* PUT and TXN carry permissions and owners */
-	FEATURE_ANY_KEY = FS_VERSION_0_2, /* etcd's keys need not be paths */
-	FEATURE_ROSTER =
-	        FS_VERSION_0_2, /* the list of hosts is in the log, with groups and services */
-	FEATURE_MOVES = FS_VERSION_0_2, /* nodes exchange their addresses */
-	FEATURE_MOUNT_REPORTS =
-	        FS_VERSION_0_2, /* mounts report their state, and their open files */
-	FEATURE_READER_LEASES = FS_VERSION_0_2,
-	FEATURE_TENTATIVE_ENTRIES = FS_VERSION_0_2,
-	FEATURE_LOCAL_CACHE = FS_VERSION_0_2, /* replies list the changed objects, for read=local */
-	/* Reads can force a cache grant; mmap writes back only the changed bytes. */
-	FEATURE_SHARED_PAGES = FS_VERSION_0_2,
+#define FS_VERSION_FIRST 1u /* of raftfs 0.1.0, and of each store until a log entry raises its version */
+#define FS_VERSION_0_2   3u
+#define FS_VERSION_0_3   4u
+#define FS_VERSION_0_4   5u
+#define FS_VERSION_1_0   6u
+#define FS_VERSION_1_1   7u
+#define FS_VERSION_1_2   8u
 
-	FEATURE_DEPLOY = FS_VERSION_0_3,
-	FEATURE_EXACT_TIMES = FS_VERSION_0_3,
-	FEATURE_BACKUP_POLICY = FS_VERSION_0_3,
-	FEATURE_FLEET_TOKENS = FS_VERSION_0_3,
-	FEATURE_COMPARISON =
-	        FS_VERSION_0_3, /* all nodes regularly compare their data and their health */
+/* Like fs_op_fits(), for any protocol version. */
+bool older_op_fits(const struct fs_op *op, uint64_t version);
 
-	FEATURE_WITNESS = FS_VERSION_0_4,
-	FEATURE_LOCK_MAP = FS_VERSION_0_4,
-
-	FEATURE_STANDBYS = FS_VERSION_1_1,
-
-	/* Stores and Raft snapshots keep the digests (checksums) of earlier states, and log records include a commit
-	 * index. */
-	FEATURE_ANCESTRY = FS_VERSION_1_2,
-
-	/* A silent session is suspended, and its client can resume it (docs/internals/mount-design.md). */
-	FEATURE_SUSPENSION = FS_VERSION_1_3,
-	FEATURE_NAMED_CHANGES = FS_VERSION_1_3, /* FS_F_NAMED */
-	/* FS_F_HELD. It is safe because each leader confirms its term before it expires a session. */
-	FEATURE_EARLY_RENEWALS = FS_VERSION_1_3,
-	FEATURE_TREE_PREFETCH =
-	        FS_VERSION_1_3, /* replies bring listings, and batches cover several directories */
-};
-
-/* Features that change the effect of a log entry. Old logs, and clusters whose upgrade is not finished, must keep the
- * earlier behaviour, which each comment describes. The larger pieces of code for that behaviour are in
- * src/store/older/. */
+/* Features that change the effect of a log entry. The value of a feature is the first version that has it, and the store
+ * asks store_has(). Old logs must keep the earlier behaviour, which each comment describes. The larger pieces of code for
+ * that behaviour are in this folder. To understand a running cluster, assume that it has all these features. */
 enum store_feature {
 	/* Earlier protocol versions measure times to live with the leader's system time, and not with the cluster's
 	 * steady clock. */
@@ -132,6 +100,8 @@ enum store_feature {
 	/* In earlier protocol versions, the history confuses different names that had the same READDIR cookie, and
 	 * treats them as one name. */
 	FEATURE_COLLIDING_NAMES = FS_VERSION_1_2,
+	/* In earlier protocol versions, stores and Raft snapshots keep no digests (checksums) of earlier states. */
+	FEATURE_ANCESTRY = FS_VERSION_1_2,
 
 	/* In earlier protocol versions, mounts grant no byte-range locks themselves, and an inode does not record when
 	 * its bytes were last locked exclusively. */

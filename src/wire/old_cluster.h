@@ -1,0 +1,13 @@
+/* Nodes of the release before this one still serve a cluster that an old or pinned member holds below FS_VERSION_MIN. A
+ * client of this release refuses such a cluster. */
+#ifndef RFS_WIRE_OLD_CLUSTER_H
+#define RFS_WIRE_OLD_CLUSTER_H
+
+#include "../model/op.h"
+
+/* Takes the cluster's protocol version, and FS_VERSION_MIN. */
+#define OLD_CLUSTER_FORMAT                                                                         \
+	"the cluster still uses protocol version %u, but this release needs %u. First upgrade "    \
+	"all nodes to raftfs " FS_RELEASE_MIN ", and remove protocol_version_max on all hosts"
+
+#endif
