@@ -3,7 +3,6 @@
 #include <errno.h>
 #include "../../src/base/minmax.h"
 #include "../../src/client/health/refusals.h"
-#include "../../src/model/features.h"
 #include "../../src/raft/conf.h"
 #include "../../src/status/verdict.h"
 #include "admin.h"

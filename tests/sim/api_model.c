@@ -5,7 +5,6 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "../../src/model/etcd.h"
-#include "../../src/model/features.h"
 #include "../../src/store/store.h"
 #include "api_load.h"
 #include "tree_copy.h"

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
-#include "../../src/model/features.h"
 #include "../../src/raft/conf.h"
 #include "certs.h"
 #include "connections.h"

@@ -2,7 +2,6 @@
  * replace a node that has lost its disk: it starts with the same id and a new incarnation, and the
  * other nodes ignore it until it is removed and added again. At the end of a run, all nodes become
  * voters. */
-#include "../../src/model/features.h"
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
 #include "certs.h"

@@ -2,7 +2,6 @@
  * produce. Each run with the load `editors` applies one sequence to a copy of its store. PAST_KEEP_NOTHING stands for
  * the leader's decision to keep no version of a file that changes too often. */
 #include "../../src/model/exact.h"
-#include "../../src/model/features.h"
 #include "undo_copy.h"
 
 /* Enough log entries to free a removed tree, since each entry frees a part. */
