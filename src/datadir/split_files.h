@@ -1,7 +1,7 @@
 /* A node keeps these files about a split (src/roster/split.h) in its data directory:
  *
  *   recovered   The index and term of the last log entry before a recovery, and the applied index. The node sends
- *               these values to peers that run a release before 1.2.0.
+ *               these values in its answers to hellos.
  *   yield-to    The address of a node on the other side of the split. `raftctl rejoin` writes the file to make this
  *               node give up its own side (replica_opts.yield_to).
  *   left-out-*  Backups of this node's changes that the winning side does not have.

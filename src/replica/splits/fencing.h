@@ -25,8 +25,8 @@ void fencing_take_report(struct fencing *f, const struct split_report *r);
 /* Accept the sender's side as the winner, whatever the ranks say, because `raftctl rejoin` has named it. It may be this
  * node's own side, but only if that no longer lists this node as a member. */
 void fencing_yield(struct fencing *f, const struct split_report *to);
-/* Record that a recovery ran on node `id`. `at` says where that node's log ended before the recovery. This function is
- * needed for nodes of releases before 1.2.0, which send no split reports. */
+/* Record that a recovery ran on node `id`. `at` says where that node's log ended before the recovery. That counts only
+ * while no split report says the same: a recovery by a release before 1.2.0 has left no record to report. */
 void fencing_take_recovery(struct fencing *f, raft_id id, const struct wire_recovery *at);
 
 bool fencing_has_winner(const struct fencing *f);
