@@ -153,19 +153,10 @@ int cluster_wait(struct cluster *c, struct cluster_call *call)
 	return call->result.err;
 }
 
-/* A node answers a read that its protocol version lacks with -EINVAL, like a malformed one. */
-static bool is_unknown_read(const struct cluster *c, const struct fs_op *op, int code)
-{
-	return code == -EINVAL && c->client != NULL && !fs_op_is_write(op->kind) &&
-	       !fs_op_fits(op, client_protocol_version(c->client));
-}
-
 int cluster_do(struct cluster *c, struct cluster_call *call, const struct fs_op *op)
 {
 	cluster_send(c, call, op);
-	if (is_unknown_read(c, op, cluster_wait(c, call)))
-		call->result.err = -EOPNOTSUPP;
-	return call->result.err;
+	return cluster_wait(c, call);
 }
 
 int cluster_ask(struct cluster *c, const struct fs_op *op, struct fs_result *result)

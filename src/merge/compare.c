@@ -167,7 +167,7 @@ static int is_old_key(const struct merge *m, const struct tree_name *c)
 	               &res);
 	buf_free(&steps);
 	if (rc != 0)
-		return rc == -EOPNOTSUPP || rc == -EINVAL ? 0 : rc;
+		return rc;
 	r = reader_of(res.data, res.data_len);
 	return etcd_result_next(&r, &result) && result.n_keys == 1 && etcd_key_next(&r, &key) &&
 	       key.create_revision <= m->common;

@@ -22,11 +22,10 @@ static int read_side(struct merge_side *s, uint64_t common)
 		return rc;
 	s->index = res.index;
 	rc = merge_ask(s, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &res);
-	/* A cluster with protocol version 1 has no access rules. */
-	if (rc != 0 && rc != -EOPNOTSUPP && rc != -EINVAL)
+	if (rc != 0)
 		return rc;
-	s->access_hash = XXH3_64bits(res.data, rc == 0 ? res.data_len : 0);
-	s->access = access_decode(res.data, rc == 0 ? res.data_len : 0);
+	s->access_hash = XXH3_64bits(res.data, res.data_len);
+	s->access = access_decode(res.data, res.data_len);
 	return s->access != NULL ? merge_find_point(s, common) : RFS_EPROTO;
 }
 

@@ -99,10 +99,7 @@ int merge_find_point(struct merge_side *s, uint64_t common)
 	const int rc = merge_ask(s, &op, &res);
 
 	if (rc != 0)
-		return merge_is_unavailable(rc) || rc == -ERANGE || rc == -EOPNOTSUPP ||
-		                       rc == -EINVAL
-		               ? 0
-		               : rc;
+		return merge_is_unavailable(rc) || rc == -ERANGE ? 0 : rc;
 	r = reader_of(res.data, res.data_len);
 	if (!past_point_next(&r, &p))
 		return RFS_EPROTO;

@@ -8,7 +8,7 @@
  *   4   n members of 152 bytes, each id once:
  *         0   u64  id, not 0
  *         8   u8   flags: 1 voter, 2 voter of the old half, 4 learner, 8 promote, 16 witness,
- *                  32 preferred leader (since protocol version 7)
+ *                  32 preferred leader
  *         9   u8   length of the address
  *        10   u8   address[128], padded with 0
  *       138   u8   0[6]

@@ -86,7 +86,7 @@ bool split_report_is_filed(const struct split_report *r)
 	if (r->sender.state != SPLIT_STOPPED || !r->is_saved)
 		return false;
 	if (r->winner.n_members ==
-	    0) /* the winning side runs an older release, which keeps no split record */
+	    0) /* an old release made the takeover, and kept no split record */
 		return record->n_epochs > 0;
 	for (size_t i = 0; i < r->n_pending; i++)
 		if (!is_recorded(r, &r->pending[i]))

@@ -52,8 +52,8 @@ static void report_cause(struct diagnosis *d, const struct node_facts *node)
 }
 
 /* Suggest a `raftctl merge` command that applies the changes that the winning side of a split is missing. The user
- * needs this suggestion only if the winning side runs an older release, which does not record unmerged changes. With a
- * newer release, a later run of doctor finds the recorded changes and prints the command. */
+ * needs this suggestion only if release 1.1.0 made the takeover, so that nothing records unmerged changes.
+ * Otherwise a later run of doctor finds the recorded changes and prints the command. */
 static void advise_merging_by_hand(struct diagnosis *d, const struct split_changes *c)
 {
 	ADVISE(d, STEP_MERGE, .after = c->common);

@@ -141,9 +141,7 @@ static int check_report(struct lingering *l, const struct fs_op *op)
 		return RFS_ENOTLEADER;
 	if (op->linger.inos_len % 8 != 0 || op->linger.inos_len / 8 > FS_IN_USE_MAX)
 		return -EINVAL;
-	if (!core_is_up_to_date(l->core))
-		return RFS_EBUSYLIMIT;
-	return begin_lingering(l) ? 0 : -EOPNOTSUPP;
+	return begin_lingering(l) ? 0 : RFS_EBUSYLIMIT;
 }
 
 /* The leader answers without confirming its leadership first. That is safe, because a deposed leader cannot commit an

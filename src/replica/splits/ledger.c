@@ -120,8 +120,7 @@ static bool has_draft(const struct ledger *l)
 }
 
 /* If member `id` has caught up with this leader, mark the member as stopped in l->draft, because it no longer serves
- * the other side of the split. The leader cannot rely on the member's split report for this, because nodes of older
- * releases send none. */
+ * the other side of the split. That needs no split report from the member. */
 static void note_member(struct ledger *l, raft_id id)
 {
 	const struct split_node member = describe_member(l, id);
