@@ -31,4 +31,5 @@ record 0.4.0 12000 50 tests/support/any_op.c tests/support/engine_mem.c tests/su
 record 1.0.0 12000 50 tests/support/any_op.c tests/support/engine_mem.c tests/support/kvmap.c build/release/libraftfs.a
 record 1.1.0 12000 50 tests/support/any_op.c tests/support/engine_mem.c tests/support/kvmap.c build/release/libraftfs.a
 record 1.2.0 12000 50 tests/support/any_op.c tests/support/engine_mem.c tests/support/kvmap.c build/release/libraftfs.a
+record 1.3.0 12000 50 tests/support/any_op.c tests/support/engine_mem.c tests/support/kvmap.c build/release/libraftfs.a
 [ -n "${is_known:-}" ] || { echo "tests/samples/make_logs.sh: $wanted is no release" >&2; exit 1; }

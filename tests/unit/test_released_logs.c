@@ -10,8 +10,10 @@
  *   V  only the first 0.1.0: the next entry raises the protocol version to 2 */
 #include <archive.h>
 #include <check.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include "../../src/base/fsdir.h"
 #include "../../src/legacy/legacy.h"
@@ -26,6 +28,8 @@
 /* In the log of 1.2.0, the directory "twins" has these two names. They have the same READDIR cookie. */
 #define FIRST_TWIN  "lfjalmnmbmkfpaaa"
 #define SECOND_TWIN "glhheepkkbmejbaa"
+/* In the log of 1.3.0, two changes search the 300 nested directories below this prefix 50 times. */
+#define NESTED_KEYS "deep/"
 
 static struct rfs_err err;
 static char dir[PATH_MAX];
@@ -95,12 +99,14 @@ static void expect_digest(struct store *s, uint64_t wanted)
 	              (unsigned long long)d.pos.index);
 }
 
-/* Counts the entries of a log that use each feature of protocol versions 4 to 8. */
+/* Counts the entries of a log that use each feature of protocol versions 4 to 9. */
 struct replayed {
 	unsigned with_job, deployments, sorting_steps;
 	unsigned with_policy, drops_of_contents, mappings, staged_restores;
 	unsigned passed_writers, truncated_removed_files;
 	unsigned removed_colliding_names, changed_directories;
+	unsigned suspensions, inherited_locks, unnamed_files, covers, claimed_ranges, stale_claims;
+	unsigned limited_results, scrubs, nested_searches;
 };
 
 static bool is_staged_restore(const struct fs_op *op)
@@ -124,6 +130,31 @@ static bool removes_first_twin(const struct fs_op *op)
 	steps = reader_of(op->txn.steps, op->txn.steps_len);
 	return fs_txn_next(&steps, &first) && first.kind == FS_TXN_DELETE &&
 	       fs_str_cmp(first.key, FS_STR("twins/" FIRST_TWIN)) == 0;
+}
+
+static bool searches_nested_keys(const struct fs_op *op)
+{
+	return op->kind == FS_OP_ETCD_CHANGE && op->etcd.steps_len > 0 &&
+	       memmem(op->etcd.steps, op->etcd.steps_len, NESTED_KEYS, strlen(NESTED_KEYS)) != NULL;
+}
+
+static void count_uses_of_version_9(struct replayed *n, const struct fs_op *op,
+                                    const struct fs_result *res)
+{
+	const uint32_t claim = FS_F_LOCK_BYTES | FS_F_LEASED;
+	const bool claims_range = op->kind == FS_OP_LOCK && (op->flags & claim) == claim;
+
+	n->unnamed_files += res->err == RFS_EPRECONDITION && op->flags == FS_F_NAMED;
+	n->stale_claims += res->err == -ESTALE && claims_range;
+	n->limited_results += res->err == -EMSGSIZE && op->etcd.bytes_max != 0;
+	if (res->err != 0)
+		return;
+	n->suspensions += op->kind == FS_OP_SESSION_EXPIRE && (op->flags & FS_F_SUSPEND) != 0;
+	n->inherited_locks += op->kind == FS_OP_SESSION_OPEN && res->data_len > 0;
+	n->covers += op->kind == FS_OP_LOCK && (op->flags & FS_F_COVER) != 0;
+	n->claimed_ranges += claims_range;
+	n->scrubs += op->kind == FS_OP_SCRUB;
+	n->nested_searches += searches_nested_keys(op);
 }
 
 /* Apply a log that an earlier release has recorded, and compare the store's checksums with the recorded ones. If this
@@ -166,14 +197,15 @@ static struct replayed replay_and_compare_digests(const char *path)
 		n.mappings += res.err == 0 && op.kind == FS_OP_LOCK_MAP;
 		n.staged_restores += res.err == 0 && is_staged_restore(&op);
 		n.passed_writers += res.err == 0 && op.kind == FS_OP_LOCK && op.ino == awaited_ino;
-		n.truncated_removed_files += res.err == 0 && op.kind == FS_OP_SETATTR &&
-		                             store_version(s) >= FS_VERSION_1_1 &&
-		                             (op.attr.valid & FS_SET_SIZE) != 0 &&
-		                             res.attr.nlink == 0;
-		if (res.err == 0 && store_version(s) >= FS_VERSION_1_2) {
+		n.truncated_removed_files +=
+		        res.err == 0 && op.kind == FS_OP_SETATTR && store_version(s) >= 7 &&
+		        (op.attr.valid & FS_SET_SIZE) != 0 && res.attr.nlink == 0;
+		if (res.err == 0 && store_version(s) >= 8) {
 			n.removed_colliding_names += removes_first_twin(&op);
 			n.changed_directories += op.kind == FS_OP_SETATTR && S_ISDIR(res.attr.mode);
 		}
+		if (store_version(s) >= 9)
+			count_uses_of_version_9(&n, &op, &res);
 		awaited_ino =
 		        res.err == RFS_EWAITING && (op.flags & FS_F_LOCK_SHARED) == 0 ? op.ino : 0;
 	}
@@ -239,6 +271,22 @@ START_TEST(test_entries_of_protocol_version_8_do_what_they_did_in_1_2_0)
 	ck_assert_uint_eq(fs_name_cookie(FS_STR(FIRST_TWIN)), fs_name_cookie(FS_STR(SECOND_TWIN)));
 	ck_assert_uint_gt(n.removed_colliding_names, 0);
 	ck_assert_uint_gt(n.changed_directories, 0);
+}
+END_TEST
+
+START_TEST(test_entries_of_protocol_version_9_do_what_they_did_in_1_3_0)
+{
+	const struct replayed n = replay_and_compare_digests("tests/samples/1.3.0/log.xz");
+
+	ck_assert_uint_gt(n.suspensions, 0);
+	ck_assert_uint_gt(n.inherited_locks, 0);
+	ck_assert_uint_gt(n.unnamed_files, 0);
+	ck_assert_uint_gt(n.covers, 0);
+	ck_assert_uint_gt(n.claimed_ranges, 0);
+	ck_assert_uint_gt(n.stale_claims, 0);
+	ck_assert_uint_gt(n.limited_results, 0);
+	ck_assert_uint_gt(n.scrubs, 0);
+	ck_assert_uint_gt(n.nested_searches, 0);
 }
 END_TEST
 
@@ -345,9 +393,11 @@ int main(void)
 	TCase *third = tcase_create("0.2.0"), *fourth = tcase_create("0.3.0");
 	TCase *fifth = tcase_create("0.4.0"), *sixth = tcase_create("1.0.0");
 	TCase *seventh = tcase_create("1.1.0"), *eighth = tcase_create("1.2.0");
+	TCase *ninth = tcase_create("1.3.0");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
+	tcase_add_test(ninth, test_entries_of_protocol_version_9_do_what_they_did_in_1_3_0);
 	tcase_add_test(eighth, test_entries_of_protocol_version_8_do_what_they_did_in_1_2_0);
 	tcase_add_test(seventh, test_entries_of_protocol_version_7_do_what_they_did_in_1_1_0);
 	tcase_add_test(sixth, test_entries_of_protocol_version_6_do_what_they_did_in_1_0_0);
@@ -360,6 +410,7 @@ int main(void)
 	        first,
 	        test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result);
 	tcase_add_loop_test(first, test_a_cut_or_changed_backup_of_5a7681b_is_refused, 0, 2);
+	suite_add_tcase(s, ninth);
 	suite_add_tcase(s, eighth);
 	suite_add_tcase(s, seventh);
 	suite_add_tcase(s, sixth);
