@@ -1,6 +1,6 @@
 # The tests that take long, or need more than `make test` installs.
 
-.PHONY: sim sim-fresh mutants sim-mutants mutants-apply known-bugs asan asan-programs asan-quick tsan fuzz fuzz-run cov \
+.PHONY: sim sim-fresh mutants sim-mutants mutants-apply known-bugs old-meanings asan asan-programs asan-quick tsan fuzz fuzz-run cov \
 	test-kernels test-web test-alarms test-programs test-s3 test-upgrade test-systemd test-recipes test-last-upgrade heavy \
 	test-platforms test-manual exercise soak
 
@@ -34,6 +34,11 @@ mutants-apply: deps-test
 known-bugs: deps-test
 	@$(MAKE) $(PARALLEL) check-programs
 	@B='$(B)' tests/mutants/known-bugs.sh $(BUG)
+
+## old-meanings: does a unit test fail for each check of the store that is forced to give old log entries a newer meaning?
+old-meanings: deps-test
+	@$(MAKE) $(PARALLEL) $(B)/tests/test_old_meanings $(B)/tests/test_released_logs
+	@B='$(B)' tests/mutants/old-meanings.sh
 
 # ---- sanitizers, fuzzers and coverage ----
 
