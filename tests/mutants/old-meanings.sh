@@ -52,10 +52,13 @@ build() {
 	done
 }
 
-# Run one test case of a program. If a test fails, print its name and return 0.
+# Run one test case of a program. If a test fails, print its name and return 0. It does not count if the program fails
+# without naming a test.
 fails() { # CHECK PROGRAM CASE
-	! FORCED_CHECK=$1 CK_RUN_CASE=$3 CK_VERBOSITY=normal CK_DEFAULT_TIMEOUT=600 "$work/$2" >"$work/output" 2>&1 &&
-		sed -n 's/.*:[FE]:[^:]*:\(test_[^:]*\):.*/\1/p' "$work/output" | head -1
+	FORCED_CHECK=$1 CK_RUN_CASE=$3 CK_VERBOSITY=normal CK_DEFAULT_TIMEOUT=600 "$work/$2" >"$work/output" 2>&1 && return 1
+	sed -n 's/.*:[FE]:[^:]*:\(test_[^:]*\):.*/\1/p' "$work/output" | grep -m1 . && return
+	cat "$work/output" >&2
+	return 1
 }
 
 # Print the name of the first test that fails. Returns 1 if all pass. Each log is a test case with the name of its release.

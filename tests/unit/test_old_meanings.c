@@ -556,7 +556,7 @@ START_TEST(test_an_old_store_discards_the_contents_that_a_large_job_has_replaced
 		kept += was(point, path, text);
 	}
 	ck_assert_uint_eq(kept, is_old ? 13 : 40); /* 13 files fit the limit */
-	ck_assert_int_eq(store_past_status(k.s).lost_bytes > 0, is_old);
+	ck_assert_int_eq(store_past_status(k.s).lost_bytes > PAST_BYTES_MIN, is_old);
 }
 END_TEST
 
