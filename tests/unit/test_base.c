@@ -199,7 +199,7 @@ START_TEST(test_operations_with_an_unknown_kind_or_flag_are_not_known)
 {
 	struct fs_op op = {.kind = FS_OP_WRITE, .flags = FS_F_APPEND | FS_F_KILL_SUID};
 
-	ck_assert_uint_eq(fs_op_version(&op), 1);
+	ck_assert_uint_eq(fs_op_version(&op), FS_VERSION_MIN);
 	op.flags |= FS_F_TEST;
 	ck_assert_uint_eq(fs_op_version(&op), FS_VERSION_TEST);
 	op.flags |= 1u << 31;

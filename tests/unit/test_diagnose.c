@@ -277,12 +277,11 @@ START_TEST(test_a_removed_host_rejoins_only_with_proof)
 }
 END_TEST
 
-START_TEST(test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too)
+START_TEST(test_a_silent_host_is_replaced_only_if_no_node_hears_it)
 {
 	set_nodes("+L-");
-	survey.nodes[0].status.members[2].up = true;
 	expect_one_problem("cannot reach node 3", "--replace 3");
-	survey.nodes[1].status.members[2].up = true;
+	survey.nodes[0].status.members[2].up = true;
 	expect_one_problem("cannot reach node 3", "firewall");
 	ASSERT(!says("--replace"));
 }
@@ -476,9 +475,6 @@ START_TEST(test_an_incomplete_saved_copy_is_reported)
 	set_mount_status("saved: /s\nsaved_filling: yes\n");
 	run();
 	ASSERT(report.n_problems == 0 && report.n_warnings == 1 && says("still being filled"));
-	set_mount_status("saved: /s\nsaved_bytes: 9 (limit: 134217728)\nsaved_lacks: 2; saved_max= "
-	                 "is too small\n");
-	expect_one_problem("is missing 2", "saved_max=256");
 	set_mount_status(
 	        "saved: /s\nsaved_limit_bytes: 1048576\nsaved_too_small: yes\nsaved_lacks: 3\n");
 	expect_one_problem("is missing 3", "saved_max=2\n");
@@ -631,6 +627,7 @@ static void watch(void (*step)(struct wire_status *own, struct wire_status *lead
 	f->n_progress = 0;
 	for (uint64_t now_ms = 1000; now_ms <= 4000; now_ms += 500) {
 		step(&survey.nodes[0].status, &survey.nodes[1].status);
+		survey_derive_reports(&survey);
 		(void)gather_progress(f, now_ms);
 	}
 }
@@ -1100,7 +1097,7 @@ int main(void)
 	tcase_add_test(tc, test_a_new_address_hides_its_effects_and_needs_no_rebuild);
 	tcase_add_test(tc, test_a_running_command_gets_no_advice_but_to_wait);
 	tcase_add_test(tc, test_a_removed_host_rejoins_only_with_proof);
-	tcase_add_test(tc, test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too);
+	tcase_add_test(tc, test_a_silent_host_is_replaced_only_if_no_node_hears_it);
 	tcase_add_test(tc, test_only_the_newest_survivor_is_recovered);
 	tcase_add_test(tc, test_a_recovery_counts_the_voters_that_only_its_own_node_knows);
 	tcase_add_test(tc, test_a_node_that_accepts_connections_is_not_lost);

@@ -173,7 +173,7 @@ START_TEST(test_without_a_common_version_the_connection_is_refused_with_a_reason
 	raw_send_buf(fd, &b);
 	r = read_refusal(fd);
 	ck_assert_int_eq(r.code, RFS_EVERSION);
-	ck_assert_ptr_nonnull(strstr(r.text, "versions 1 to 9, the connecting program 10 to 11"));
+	ck_assert_ptr_nonnull(strstr(r.text, "versions 9 to 10, the connecting program 11 to 12"));
 	close(fd);
 }
 END_TEST

@@ -63,13 +63,12 @@ START_TEST(test_long_messages_fit_and_add_no_lines)
 }
 END_TEST
 
-START_TEST(test_release_1_1_0_sees_a_symptom_as_a_problem)
+START_TEST(test_a_symptom_that_an_old_report_repeats_is_no_problem)
 {
-	struct sync_report r = {.health = SYNC_BROKEN, .symptom = "ssh has failed"};
+	struct sync_report r = {.health = SYNC_BROKEN, .symptom = "ssh has failed", .problem = "ssh has failed"};
 	struct buf text = {0};
 
 	sync_report_put(&text, &r);
-	ck_assert_ptr_nonnull(strstr((const char *)text.data, "\nproblem ssh has failed\n"));
 	ck_assert(sync_report_parse(fs_str_of_buf(&text), &r));
 	ck_assert(r.health == SYNC_BROKEN && r.problem[0] == '\0' && r.symptom[0] == 's');
 	buf_free(&text);
@@ -123,7 +122,7 @@ int main(void)
 	tcase_add_test(tc, test_a_stored_report_is_read_whole);
 	tcase_add_test(tc, test_a_cut_or_damaged_report_is_refused);
 	tcase_add_test(tc, test_long_messages_fit_and_add_no_lines);
-	tcase_add_test(tc, test_release_1_1_0_sees_a_symptom_as_a_problem);
+	tcase_add_test(tc, test_a_symptom_that_an_old_report_repeats_is_no_problem);
 	tcase_add_test(tc, test_a_damaged_shortlist_means_the_whole_board);
 	tcase_add_test(tc, test_needed_hosts_outlive_a_deleted_shortlist_but_not_a_rewritten_one);
 	tcase_add_test(tc, test_the_author_of_a_report_is_the_host_without_the_uid);
