@@ -106,7 +106,7 @@ int cluster_wait(struct cluster *c, struct cluster_call *call);
 /* If `r` is the error -EACCES, save the reason in c->refusal. cluster_wait() calls this. */
 void cluster_note_refusal(struct cluster *c, const struct fs_result *r);
 
-/* cluster_send() and cluster_wait(). A read that the cluster's protocol version lacks gives -EOPNOTSUPP. */
+/* cluster_send() and cluster_wait(). */
 int cluster_do(struct cluster *c, struct cluster_call *call, const struct fs_op *op);
 /* Like cluster_do(), but the caller frees nothing. result->data is valid until the next cluster_ask(), which most
  * functions with a cluster call. `result` may be NULL. */

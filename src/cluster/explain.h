@@ -15,7 +15,7 @@
  * for which cluster_is_unanswered() is true. */
 int cluster_explain(struct cluster *c, const char *key, int code, bool is_change,
                     struct failure *f);
-/* The same for an operation on the history. It also explains -ESTALE (the point was dropped) and -EOPNOTSUPP. */
+/* The same for an operation on the history. It also explains -ESTALE (the point was dropped). */
 int cluster_explain_history(struct cluster *c, const char *key, int code, bool is_change,
                             struct failure *f);
 

@@ -15,7 +15,7 @@
  *
  * A node stays diverged until it has proof that a quorum has the same data. That proof can be missing although nothing
  * conflicts (docs/reference/guarantees.md, "Known problems"):
- * - One node is behind, and the other has no record of that state. The state predates protocol version 8, or its digest
+ * - One node is behind, and the other has no record of that state. An old release wrote the state, or its digest
  *   was thinned out.
  * - One node has applied no entry since a crash, and neither log contains the last entry of the other.
  * - The nodes remember an earlier conflict, although another rollback has removed the conflicting changes. */

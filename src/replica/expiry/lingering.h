@@ -1,9 +1,6 @@
 /* Frees lingering files (removed, but perhaps still open) when no mount uses them any more (linger_table.h has the
  * rules). Mounts report only to the leader, so that opening a file needs no log entry. The leader proposes FS_OP_FREE,
- * and nothing else frees such a file. So neither an outage nor a wrong system time can free a file too early.
- *
- * Under protocol version 1 this module does nothing, because the state machine frees such files by their age
- * (store/lifetime/linger.c). */
+ * and nothing else frees such a file. So neither an outage nor a wrong system time can free a file too early. */
 #ifndef RFS_REPLICA_LINGERING_H
 #define RFS_REPLICA_LINGERING_H
 
