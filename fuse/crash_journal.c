@@ -153,7 +153,7 @@ void crash_journal_resume(struct mount *m, int old_journal, int old_device)
 		if (!is_lookup(&s) || !is_unanswered(old_device, s.head.unique))
 			continue;
 		j->n_old++;
-		messages_process(m, linux_mount_of(m)->session, &s, s.head.len);
+		(void)messages_process(m, linux_mount_of(m)->session, &s, s.head.len);
 	}
 	(void)close(old_journal);
 	end_old_lookup(j);

@@ -9,10 +9,15 @@
 #include <unistd.h>
 #include "core/handover/messages.h"
 #include "crash_journal.h"
+#include "fuse_protocol.h"
 #include "proc/processes.h"
 #include "reply_deadline.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
+#include "../src/base/mem.h"
+
+/* The kernel refuses a buffer that cannot hold the largest write with its headers. */
+#define REQUEST_BYTES_MAX (FS_WRITE_BYTES_MAX + 4096u)
 
 /* A turn of the event loop ends after so many requests, or after polling for POLL_NS. */
 #define TURN_REQUESTS_MAX 64u
@@ -55,44 +60,57 @@ static void stop_polling(struct fuse_device *d)
 
 /* ---- replies ---- */
 
-static ssize_t device_write_now(struct linux_mount *m, const struct iovec *iov, int count)
-{
-	return crash_journal_write(&m->journal, fuse_session_fd(m->session), iov, count);
-}
-
-/* The kernel takes one reply with each write(2). ENOENT and ENODEV: the session has ended. */
-static void write_collected(struct linux_mount *m)
+/* Returns 0 or -errno. ENOENT and ENODEV: the session has ended. */
+static int device_write_now(struct linux_mount *m, const struct iovec *iov, int count)
 {
 	static struct log_limit limit;
+	int rc;
+
+	if (crash_journal_write(&m->journal, fuse_session_fd(m->session), iov, count) >= 0)
+		return 0;
+	rc = -errno;
+	if (rc != -ENOENT && rc != -ENODEV && log_limit_allows(&limit, "failed replies"))
+		log_warn("%s: cannot write a reply to /dev/fuse: %s", m->core.mountpoint,
+		         rfs_strerror(rc));
+	return rc;
+}
+
+/* The kernel takes one reply with each write(2). */
+static void write_collected(struct linux_mount *m)
+{
 	struct fuse_device *d = &m->device;
 	struct fuse_out_header head;
 
 	for (size_t at = 0; at < d->collected.len; at += head.len) {
 		memcpy(&head, d->collected.data + at, sizeof(head));
-		if (device_write_now(m, &(struct iovec){d->collected.data + at, head.len}, 1) < 0 &&
-		    errno != ENOENT && errno != ENODEV &&
-		    log_limit_allows(&limit, "failed replies"))
-			log_warn("%s: cannot write a reply to /dev/fuse: %s", m->core.mountpoint,
-			         rfs_strerror(-errno));
+		(void)device_write_now(m, &(struct iovec){d->collected.data + at, head.len}, 1);
 	}
 	buf_clear(&d->collected);
 	d->n_collected = 0;
 }
 
-ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int count)
+int device_write_reply(struct mount *core, fuse_req_t req, int errnum, const void *body, size_t len)
 {
-	const struct fuse_out_header *head = iov[0].iov_base;
+	struct fuse_out_header head = {.len = (uint32_t)(sizeof(head) + len),
+	                               .error = -errnum,
+	                               .unique = messages_end(core, req)};
+	const struct iovec iov[] = {{&head, sizeof(head)}, {(void *)body, len}};
+	const int count = len > 0 ? 2 : 1;
+	struct linux_mount *m = linux_mount_of(core);
 	struct fuse_device *d = &m->device;
-	ssize_t n;
+	int rc;
 
+	if (core->options->debug)
+		log_debug("   unique: %llu, error: %d, outsize: %u", ull(head.unique), head.error,
+		          head.len);
 	if (!d->is_reading)
 		start_polling(m);
 	if (reply_deadline_begin(&iov[1])) {
-		n = device_write_now(m, iov, count);
+		rc = device_write_now(m, iov, count);
 		reply_deadline_end();
-		return n;
+		return rc;
 	}
-	if (!d->is_reading || head->len > COLLECTED_BYTES_MAX) {
+	if (!d->is_reading || head.len > COLLECTED_BYTES_MAX) {
 		write_collected(m);
 		return device_write_now(m, iov, count);
 	}
@@ -100,7 +118,7 @@ ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int c
 		buf_put(&d->collected, iov[i].iov_base, iov[i].iov_len);
 	if (++d->n_collected == COLLECTED_MAX)
 		write_collected(m);
-	return head->len;
+	return 0;
 }
 
 /* ---- requests ---- */
@@ -109,7 +127,7 @@ ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int c
 static bool process_request(struct linux_mount *m, size_t len)
 {
 	struct fuse_device *d = &m->device;
-	const struct fuse_in_header *head = d->request.mem;
+	const struct fuse_in_header *head = d->request;
 	const uint32_t tid = head->pid;
 	const bool has_same_caller = tid != 0 && tid == d->last_tid;
 
@@ -120,7 +138,7 @@ static bool process_request(struct linux_mount *m, size_t len)
 		d->poll_failures = 0;
 	stop_polling(d);
 	d->last_tid = tid;
-	messages_process(&m->core, m->session, d->request.mem, len);
+	protocol_process(m, d->request, len);
 	if (has_same_caller)
 		write_collected(m);
 	return !has_same_caller;
@@ -141,15 +159,29 @@ static bool keep_polling(struct linux_mount *m, bool follows_request, uint64_t n
 	return d->poll_until_ns != 0 && now < d->turn_end_ns;
 }
 
+/* Read a request into m->device.request. Returns its length, 0 if the session has ended, or -errno. */
+static int read_request(struct linux_mount *m)
+{
+	const ssize_t n = crash_journal_read(&m->journal, &m->core, fuse_session_fd(m->session),
+	                                     m->device.request, REQUEST_BYTES_MAX);
+
+	if (n >= (ssize_t)sizeof(struct fuse_in_header))
+		return (int)n;
+	if (n >= 0)
+		return -EIO;
+	if (errno == ENOENT) /* the request was aborted during the read */
+		return -EINTR;
+	return errno == ENODEV ? 0 : -errno;
+}
+
 /* Process requests for one turn of the event loop. Returns false if the session has ended. */
 static bool read_requests(struct linux_mount *m)
 {
-	struct fuse_device *d = &m->device;
 	bool follows_request = false;
 	unsigned n_requests = 0;
 
 	while (!m->is_drained && !m->core.closing) {
-		int n = fuse_session_receive_buf(m->session, &d->request);
+		int n = read_request(m);
 
 		if (n > 0) {
 			const bool expects_more = process_request(m, (size_t)n) || may_poll(m);
@@ -196,7 +228,7 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 {
 	struct linux_mount *m = linux_mount_of(handle->data);
 
-	(void)status; /* ignored: fuse_session_receive_buf() returns the same error */
+	(void)status; /* ignored: read_request() returns the same error */
 	(void)events;
 	if (m->device.poll_until_ns == 0) /* otherwise on_poll_turn() reads */
 		serve_turn(m);
@@ -217,6 +249,7 @@ int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m))
 	(void)uv_idle_init(m->loop, &d->polling);
 	d->readable.data = d->polling.data = m;
 	d->on_ended = on_ended;
+	d->request = mem_alloc(REQUEST_BYTES_MAX);
 	(void)uv_poll_start(&d->readable, UV_READABLE, on_readable);
 	return 0;
 }
@@ -229,6 +262,6 @@ void device_close(struct linux_mount *m, uv_close_cb closed)
 
 void device_free(struct linux_mount *m)
 {
-	free(m->device.request.mem);
+	free(m->device.request);
 	buf_free(&m->device.collected);
 }

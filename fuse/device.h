@@ -9,18 +9,18 @@
 #ifndef RFS_FUSE_DEVICE_H
 #define RFS_FUSE_DEVICE_H
 
-#include <sys/uio.h>
 #include "linux_mount.h"
 
 #define DEVICE_HANDLES 2u /* the number of libuv handles that device_close() closes */
 
-/* Pass the requests of m->session to libfuse from now on. When the kernel ends the session, set
- * m->session_ended and call `on_ended`. Returns 0 or -errno; after an error, do not close. */
+/* Pass the requests on the descriptor of m->session to libfuse from now on. When the kernel ends the
+ * session, set m->session_ended and call `on_ended`. Returns 0 or -errno; after an error, do not close. */
 int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m));
 
-/* Write a reply, like writev(2). iov[0] is its header. Borrows `iov` during the call. A collected
- * reply counts as written: the kernel refuses it only if the session has ended. */
-ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int count);
+/* Implements mount_kernel.write_reply (core/shell.h). A collected reply counts as written: the kernel refuses it only
+ * if the session has ended. */
+int device_write_reply(struct mount *core, fuse_req_t req, int errnum, const void *body,
+                       size_t len);
 
 /* Stop reading requests. Calls `closed` for each handle; its `data` is `m`. */
 void device_close(struct linux_mount *m, uv_close_cb closed);

@@ -13,8 +13,6 @@
 #include <unistd.h>
 #include "core/handover/messages.h"
 #include "core/ops/ops.h"
-#include "crash_journal.h"
-#include "device.h"
 #include "../src/base/files.h"
 #include "../src/base/log.h"
 
@@ -30,6 +28,27 @@
 
 /* Since Linux 6.1. */
 #define FUSE_TMPFILE_OPCODE 51u
+
+/* Newer requests fail with ENOSYS, and the kernel falls back to older ones. They must not reach libfuse, which may
+ * pass them to one of the mount's operations although they need another reply. For example, libfuse 3.18 does so with
+ * FUSE_COPY_FILE_RANGE_64. */
+#define OPCODE_MAX FUSE_TMPFILE_OPCODE
+
+/* The version of the protocol that the mount's replies follow, that of libfuse 3.14. */
+#define MINOR_VERSION 38u
+
+/* All other features of FUSE stay off:
+ *   - The writeback cache and cached symbolic links would let the kernel answer from old state.
+ *   - Asynchronous direct I/O would split requests.
+ *   - READDIRPLUS sends attributes with a listing. The kernel would still look up each file,
+ *     because the name of a file gets no timeout (core/caches/kernel_cache.h). */
+#define FEATURES                                                                                   \
+	(FUSE_ASYNC_READ | FUSE_ATOMIC_O_TRUNC | FUSE_AUTO_INVAL_DATA | FUSE_BIG_WRITES |          \
+	 FUSE_PARALLEL_DIROPS | FUSE_EXPORT_SUPPORT | FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS |        \
+	 FUSE_MAX_PAGES | FUSE_INIT_EXT | FUSE_DIRECT_IO_ALLOW_MMAP)
+/* For -o acl, the kernel must check access control lists, send the umask instead of applying it,
+ * and say when to clear the set-group-id bit (since Linux 5.13). */
+#define ACL_FEATURES (FUSE_POSIX_ACL | FUSE_DONT_MASK | FUSE_SETXATTR_EXT)
 
 #define PAGE_LIMIT_FILE "/proc/sys/fs/fuse/max_pages_limit"
 #define PAGES_DEFAULT   256u
@@ -64,62 +83,36 @@ void protocol_raise_page_limit(struct fuse_protocol *p)
 	}
 }
 
-/* Choose the features for -o acl. The kernel must check access control lists, send the umask
- * instead of applying it, and say when to clear the set-group-id bit (since Linux 5.13). */
-static unsigned choose_acl_features(struct fuse_protocol *p, const struct fuse_conn_info *conn)
-{
-	const unsigned needed = FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK;
-
-	if (!p->acl)
-		return 0;
-	p->too_old = (conn->capable & needed) != needed || (p->offered & FUSE_SETXATTR_EXT) == 0;
-	if (p->too_old)
-		log_error("-o acl needs Linux 5.13 or newer");
-	return needed;
-}
+/* ---- INIT ---- */
 
 void protocol_on_init(void *userdata, struct fuse_conn_info *conn)
 {
-	struct linux_mount *m = linux_mount_of(userdata);
-	struct fuse_protocol *p = &m->protocol;
-	const unsigned wanted = FUSE_CAP_ASYNC_READ | FUSE_CAP_ATOMIC_O_TRUNC |
-	                        FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS |
-	                        FUSE_CAP_EXPORT_SUPPORT | FUSE_CAP_POSIX_LOCKS |
-	                        FUSE_CAP_FLOCK_LOCKS;
+	(void)userdata;
+	conn->max_read = FS_READ_BYTES_MAX; /* libfuse compares this with the mount option */
+}
 
-	/* All other features of FUSE stay off:
-	 *   - The writeback cache and cached symbolic links would let the kernel answer from old
-	 *     state.
-	 *   - Asynchronous direct I/O would split requests.
-	 *   - READDIRPLUS sends attributes with a listing. The kernel would still look up each
-	 *     file, because the name of a file gets no timeout (core/caches/kernel_cache.h). */
-	conn->want = conn->capable & (wanted | choose_acl_features(p, conn));
-	conn->max_write = FS_WRITE_BYTES_MAX;
-	conn->max_read = FS_READ_BYTES_MAX;
-	conn->max_background = BACKGROUND_MAX;
-	conn->congestion_threshold = CONGESTION_AT;
-	conn->time_gran = 1;
-	m->core.kernel_refuses_mappings = (p->offered & FUSE_DIRECT_IO_ALLOW_MMAP) == 0;
-	if (p->acl)
+void protocol_begin(struct linux_mount *m)
+{
+	m->core.kernel_refuses_mappings = (m->protocol.offered & FUSE_DIRECT_IO_ALLOW_MMAP) == 0;
+	if (m->protocol.acl)
 		ops_learn_root_acl(&m->core);
 }
 
 /* Store the INIT request, and the features that the kernel offers in it. */
-static void read_init_request(struct fuse_protocol *p, const void *request, size_t n)
+static struct fuse_init_in read_init_request(struct fuse_protocol *p, const void *request, size_t n)
 {
-	struct fuse_in_header head;
 	struct fuse_init_in in = {0};
 
 	p->init_len = (uint32_t)(n < sizeof(p->init) ? n : sizeof(p->init));
 	memcpy(p->init, request, p->init_len);
-	memcpy(&head, request, sizeof(head));
-	n -= sizeof(head);
-	memcpy(&in, (const uint8_t *)request + sizeof(head), n < sizeof(in) ? n : sizeof(in));
-	p->init_unique = head.unique;
+	n -= sizeof(struct fuse_in_header);
+	memcpy(&in, (const uint8_t *)request + sizeof(struct fuse_in_header),
+	       n < sizeof(in) ? n : sizeof(in));
 	p->offered = in.flags;
 	if ((in.flags & FUSE_INIT_EXT) != 0)
 		p->offered |= (uint64_t)in.flags2 << 32;
 	p->idmap = p->idmap && (p->offered & FUSE_ALLOW_IDMAP) != 0;
+	return in;
 }
 
 bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t n)
@@ -129,35 +122,60 @@ bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t 
 	if (n < sizeof(head) + offsetof(struct fuse_init_in, flags2) || n > sizeof(p->init))
 		return false;
 	memcpy(&head, request, sizeof(head));
-	read_init_request(p, request, n);
-	p->repeats_init = true;
+	(void)read_init_request(p, request, n);
 	return head.opcode == FUSE_INIT && head.unique != 0;
 }
 
-void protocol_repeat_init(struct linux_mount *m)
+static uint64_t choose_features(const struct fuse_protocol *p)
 {
-	messages_process(&m->core, m->session, m->protocol.init, m->protocol.init_len);
+	uint64_t wanted = FEATURES;
+
+	if (p->acl)
+		wanted |= ACL_FEATURES;
+	if (p->idmap)
+		wanted |= FUSE_ALLOW_IDMAP;
+	return wanted & p->offered;
 }
 
-static void change_init_reply(const struct fuse_protocol *p, struct fuse_init_out *out)
+/* Answer a request that libfuse has not seen. If the write fails, the session has ended, and the next read reports
+ * that. */
+static void answer_directly(const struct linux_mount *m, uint64_t unique, int errnum, void *body,
+                            size_t len)
 {
-	/* libfuse 3.14 does not pass this on. Without it, the lookups in a directory wait for each other. */
-	out->flags |= (uint32_t)(p->offered & FUSE_PARALLEL_DIROPS);
-	if (p->acl)
-		out->flags |= FUSE_SETXATTR_EXT;
-	if ((p->offered & FUSE_MAX_PAGES) != 0) {
-		out->flags |= FUSE_MAX_PAGES;
-		out->max_pages = (uint16_t)p->pages;
-	}
-	out->flags2 |= (uint32_t)((p->offered & FUSE_DIRECT_IO_ALLOW_MMAP) >> 32);
-	if (p->idmap)
-		out->flags2 |= (uint32_t)(FUSE_ALLOW_IDMAP >> 32);
-	if (out->flags2 != 0)
-		out->flags |= FUSE_INIT_EXT;
-	log_debug("INIT: the kernel offers the features %#llx, and the reply has %#llx",
-	          (unsigned long long)p->offered,
-	          (unsigned long long)out->flags2 << 32 | out->flags);
+	struct fuse_out_header head = {(uint32_t)(sizeof(head) + len), -errnum, unique};
+	const struct iovec iov[] = {{&head, sizeof(head)}, {body, len}};
+
+	(void)!writev(fuse_session_fd(m->session), iov, 2);
 }
+
+static void answer_init(struct linux_mount *m, const struct fuse_in_header *request, size_t len)
+{
+	struct fuse_protocol *p = &m->protocol;
+	const struct fuse_init_in in = read_init_request(p, request, len);
+	const uint64_t features = choose_features(p);
+	struct fuse_init_out out = {.major = FUSE_KERNEL_VERSION,
+	                            .minor = MINOR_VERSION,
+	                            .max_readahead = in.max_readahead,
+	                            .flags = (uint32_t)features,
+	                            .max_background = BACKGROUND_MAX,
+	                            .congestion_threshold = CONGESTION_AT,
+	                            .max_write = FS_WRITE_BYTES_MAX,
+	                            .time_gran = 1,
+	                            .max_pages = (uint16_t)p->pages,
+	                            .flags2 = (uint32_t)(features >> 32)};
+
+	if (p->acl && (features & ACL_FEATURES) != ACL_FEATURES) {
+		log_error("-o acl needs Linux 5.13 or newer");
+		answer_directly(m, request->unique, EPROTO, NULL, 0); /* the mount then fails */
+		return;
+	}
+	log_debug("INIT: the kernel offers the features %#llx, and the reply has %#llx",
+	          ull(p->offered), ull(features));
+	protocol_begin(m);
+	answer_directly(m, request->unique, 0, &out, sizeof(out));
+}
+
+/* ---- other requests ---- */
 
 /* With -o acl, SETXATTR requests have a longer header than libfuse knows. Shorten the header.
  * Returns the new length of the request. */
@@ -176,60 +194,18 @@ static size_t shorten_setxattr(struct fuse_in_header *head, size_t n)
 	return n - cut;
 }
 
-static ssize_t session_read(int fd, void *buf, size_t size, void *userdata)
+void protocol_process(struct linux_mount *m, struct fuse_in_header *request, size_t len)
 {
-	struct linux_mount *m = linux_mount_of(userdata);
-	struct fuse_protocol *p = &m->protocol;
-	struct fuse_in_header *head = buf;
-	ssize_t n = crash_journal_read(&m->journal, &m->core, fd, buf, size);
-
-	if (n < (ssize_t)sizeof(*head))
-		return n;
-	if (head->opcode == FUSE_INIT)
-		read_init_request(p, head, (size_t)n);
-	else if (head->opcode == FUSE_TMPFILE_OPCODE)
-		head->opcode = FUSE_CREATE; /* treat O_TMPFILE as creating a file named "/" */
-	else if (head->opcode == FUSE_SETXATTR && p->acl)
-		n = (ssize_t)shorten_setxattr(head, (size_t)n);
-	return n;
-}
-
-/* Reply to INIT with an error, so that the mount fails. */
-static ssize_t refuse_init(int fd, struct fuse_out_header *head)
-{
-	head->error = -EPROTO;
-	head->len = sizeof(*head);
-	return write(fd, head, sizeof(*head));
-}
-
-/* iov[0] is the header of the reply. */
-static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userdata)
-{
-	struct linux_mount *m = linux_mount_of(userdata);
-	struct fuse_protocol *p = &m->protocol;
-	struct fuse_out_header *head = iov[0].iov_base;
-
-	messages_note_reply(&m->core, head->unique);
-	if (p->init_unique == 0 || head->unique != p->init_unique)
-		return device_write_reply(m, iov, count);
-	p->init_unique = 0;
-	if (p->repeats_init)
-		return head->len;
-	if (p->too_old)
-		return refuse_init(fd, head);
-	if (head->error == 0 && count == 2 && iov[1].iov_len == sizeof(struct fuse_init_out))
-		change_init_reply(p, iov[1].iov_base);
-	else if (head->error == 0)
-		log_warn("libfuse replied to INIT in an unknown format; writes of 1 MiB may not be "
-		         "atomic");
-	return writev(fd, iov, count);
-}
-
-int protocol_install(struct fuse_session *se, int device)
-{
-	static const struct fuse_custom_io io = {.writev = session_writev, .read = session_read};
-
-	return fuse_session_custom_io(se, &io, device);
+	if (request->opcode == FUSE_TMPFILE_OPCODE)
+		request->opcode = FUSE_CREATE; /* treat O_TMPFILE as creating a file named "/" */
+	else if (request->opcode == FUSE_SETXATTR && m->protocol.acl)
+		len = shorten_setxattr(request, len);
+	if (request->opcode == FUSE_INIT)
+		answer_init(m, request, len);
+	else if (request->opcode > OPCODE_MAX)
+		answer_directly(m, request->unique, ENOSYS, NULL, 0);
+	else
+		(void)messages_process(&m->core, m->session, request, len);
 }
 
 /* Linux has done so since 5.8, and offers this unrelated flag since 5.11. */

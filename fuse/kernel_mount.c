@@ -128,20 +128,26 @@ static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)
 	return rc;
 }
 
+bool kernel_mount_adopt(struct fuse_session *session, int device)
+{
+	char path[32];
+
+	/* Given this path instead of a mountpoint, libfuse takes over the descriptor and does not mount again. */
+	(void)snprintf(path, sizeof(path), "/dev/fd/%d", device);
+	return fuse_session_mount(session, path) == 0;
+}
+
 /* Call mount(2) directly, with all flags. Letting libfuse mount and adding a flag afterwards would not
  * change the copies of the mount in other mount namespaces. */
 static int mount_without_libfuse(struct fuse_session *session, const struct kernel_mount *s,
                                  struct rfs_err *err)
 {
 	int fd = open("/dev/fuse", O_RDWR | O_CLOEXEC), rc;
-	char mounted[32];
 
 	if (fd < 0)
 		return rfs_err_set(err, -errno, "cannot open /dev/fuse: %s", rfs_strerror(-errno));
 	rc = call_mount(fd, s, err);
-	/* Given this path instead of a mountpoint, libfuse takes over `fd` and does not mount again. */
-	(void)snprintf(mounted, sizeof(mounted), "/dev/fd/%d", fd);
-	if (rc == 0 && fuse_session_mount(session, mounted) != 0) {
+	if (rc == 0 && !kernel_mount_adopt(session, fd)) {
 		(void)mountpoint_detach(s->mountpoint, -1);
 		rc = -EIO;
 	}

@@ -26,5 +26,7 @@ uint64_t kernel_mount_flags(const struct mountinfo_row *row);
 /* Mount a session that was created with these options. Returns 0, or -errno; after an error of
  * libfuse, `err` is empty and libfuse has logged the reason. */
 int kernel_mount(struct fuse_session *session, const struct kernel_mount *s, struct rfs_err *err);
+/* Give `session` a descriptor that is already mounted. If this returns true, fuse_session_destroy() closes it. */
+bool kernel_mount_adopt(struct fuse_session *session, int device);
 
 #endif

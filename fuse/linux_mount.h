@@ -16,13 +16,8 @@ struct fuse_protocol {
 	/* Before INIT, whether the mount wants to allow idmapped mounts. After INIT, whether they are allowed
 	 * (core/open_files/requester.h). */
 	bool idmap;
-	bool too_old;         /* -o acl was given, but the kernel is too old to support it. */
-	uint64_t init_unique; /* id of the unanswered INIT request; 0: none */
 	/* The feature flags in the kernel's INIT request, with flags2 in the upper 32 bits. */
 	uint64_t offered;
-	/* The INIT request is only replayed for libfuse. An earlier raftfs process has answered it, so the reply is
-	 * discarded. */
-	bool repeats_init;
 	uint64_t init[32]; /* a copy of the kernel's INIT request */
 	uint32_t init_len; /* length of `init` in bytes; 0 until INIT has arrived */
 	unsigned pages;    /* the largest request that the kernel allows, in pages */
@@ -32,7 +27,7 @@ struct fuse_protocol {
 struct fuse_device {
 	uv_poll_t readable;
 	void (*on_ended)(struct linux_mount *m);
-	struct fuse_buf request; /* the buffer into which libfuse reads each request */
+	void *request; /* the buffer into which each request is read */
 	uint64_t turn_end_ns;
 	uint32_t last_tid; /* the thread of the latest request */
 

@@ -15,6 +15,7 @@
 #include "core/caches/kernel_cache.h"
 #include "core/requests/request.h"
 #include "core/requests/reroute.h"
+#include "core/handover/messages.h"
 #include "core/handover/resume.h"
 #include "core/handover/saved_core.h"
 #include "crash_journal.h"
@@ -250,11 +251,9 @@ static int create_session(struct linux_mount *m, const struct kernel_mount *kern
 	return rc;
 }
 
-static int open_device(struct linux_mount *m, int device)
+static int open_device(struct linux_mount *m)
 {
-	int rc = protocol_install(m->session, device);
-
-	return rc == 0 ? device_open(m, on_session_ended) : rc;
+	return messages_start_session(m->session) ? device_open(m, on_session_ended) : -EPROTO;
 }
 
 /* After an error, m->session is destroyed. */
@@ -275,7 +274,7 @@ static int mount_session(struct linux_mount *m, const struct kernel_mount *kerne
 		return rc;
 	}
 	m->mount_id = mountpoint_id(kernel->mountpoint);
-	rc = open_device(m, fuse_session_fd(m->session));
+	rc = open_device(m);
 	if (rc != 0) {
 		(void)mountpoint_detach(kernel->mountpoint, m->mount_id);
 		end_fuse_session(m);
@@ -367,9 +366,9 @@ int mount_adopt(struct mount **out, uv_loop_t *loop, struct client *c,
 		return rc;
 	}
 	m->mount_id = (int)saved->mount_id;
-	rfs_check(open_device(m, device) == 0);
+	rfs_check(kernel_mount_adopt(m->session, device) && open_device(m) == 0);
 	begin_core(m);
-	protocol_repeat_init(m);
+	protocol_begin(m);
 	if (m->available != NULL && saved->stale)
 		available_assume_stale(m->available, (time_t)saved->stale_since_s);
 	*out = &m->core;

@@ -14,7 +14,7 @@
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
  *   own_rights.c       asks the cluster for the rights of this host
- *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
+ *   fuse_protocol.c    answers INIT, and converts the requests that libfuse does not know
  *   device.c           reads requests from /dev/fuse, and writes replies
  *   reply_deadline.c   takes the timeouts out of a reply that is written too late
  *   page_cache.c       sends the messages that change the kernel's pages and inodes

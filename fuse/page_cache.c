@@ -1,5 +1,5 @@
-/* Writes notifications to /dev/fuse. It does not use libfuse for that, because libfuse writes through
- * device.c, which only the event loop's thread may call. */
+/* Writes notifications to /dev/fuse. Other threads than that of the event loop call this too, so it does not use
+ * device.c. */
 #include "page_cache.h"
 
 #include <linux/fuse.h>

@@ -5,6 +5,7 @@
 #include "available/available.h"
 #include "core/core.h"
 #include "core/caches/pages.h"
+#include "device.h"
 #include "fuse_protocol.h"
 #include "page_cache.h"
 #include "proc/processes.h"
@@ -123,7 +124,8 @@ const struct mount_shell linux_shell = {
         .date_ns = date_ns,
         .set_timer = set_timer,
         .processes = &linux_processes,
-        .kernel = {.now_ms = kernel_now_ms,
+        .kernel = {.write_reply = device_write_reply,
+                   .now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,
                    .remove_pages = remove_pages,

@@ -48,7 +48,7 @@ static struct copy_rights collect_rights(const struct access_table *t,
 bool copy_rights_set(struct copy_rights *r, const struct access_table *t,
                      const struct access_view *view)
 {
-	struct copy_rights next = view != NULL ? collect_rights(t, view) : (struct copy_rights){0};
+	struct copy_rights next = collect_rights(t, view);
 	bool differs = next.n != r->n;
 
 	for (size_t i = 0; !differs && i < next.n; i++)

@@ -15,8 +15,8 @@ struct copy_rights {
 	size_t n;
 };
 
-/* Replace `r` by the access that the rules in `t` give to the certificate of `view`. If `view` is NULL, the host may
- * read everything. Returns whether `r` has changed. */
+/* Replace `r` by the access that the rules in `t` give to the certificate of `view`. Returns whether `r` has
+ * changed. */
 bool copy_rights_set(struct copy_rights *r, const struct access_table *t,
                      const struct access_view *view);
 void copy_rights_clear(struct copy_rights *r);

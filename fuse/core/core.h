@@ -1,8 +1,8 @@
 /* The core of a mount turns the kernel's requests into operations for the cluster, and decides on the replies. It has
  * no event loop, clock or system call of its own, so the simulator runs it too. It is connected to three things:
  *
- *   the kernel    libfuse calls `mount_operations`, and the core replies through libfuse. The code that has created
- *                 the libfuse session transports these messages, and passes them through messages.h.
+ *   the kernel    requests pass through messages.h to libfuse, which decodes them and calls `mount_operations`. The
+ *                 core encodes the replies (state/send_reply.h), and its shell writes them.
  *   the cluster   through a struct client
  *   the machine   through a struct mount_shell: time, timers, and questions about processes
  *

@@ -11,6 +11,7 @@
 #include "../../src/client/client.h"
 #include "../../src/model/source.h"
 
+struct fuse_req;
 struct mount;
 
 enum mount_timer {
@@ -136,8 +137,12 @@ struct mount_processes {
 	const char *(*user_name)(const struct mount *m, uid_t uid);
 };
 
-/* What the core needs from the kernel besides FUSE's requests and replies. */
+/* What the core needs from the kernel. */
 struct mount_kernel {
+	/* Write the reply to `req`: a positive errno, or else `body`. It must get the kernel's id of the request from
+	 * messages_end(). Returns 0 or -errno. Only state/send_reply.c calls this. */
+	int (*write_reply)(struct mount *m, struct fuse_req *req, int errnum, const void *body,
+	                   size_t len);
 	/* Returns the time on the clock by which the kernel expires cached names and attributes. This clock may stop
 	 * while other clocks keep running. */
 	uint64_t (*now_ms)(const struct mount *m);

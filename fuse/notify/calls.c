@@ -13,6 +13,7 @@
 #include "../core/caches/entries.h"
 #include "../core/ops/ops.h"
 #include "../core/state/reply.h"
+#include "../core/state/send_reply.h"
 #include "../core/requests/request.h"
 
 static bool ends_in_name(struct fs_str path, const char *name)
@@ -99,11 +100,11 @@ static bool answer_removed_dir(fuse_req_t req, fuse_ino_t ino, const char *name)
 	        .ino = ch->message.ino, .mode = S_IFDIR | 0700, .nlink = 2, .uid = geteuid()};
 	reply_entry(&entry, &mount_of(req)->view, &attr);
 	if (name == NULL) {
-		(void)fuse_reply_attr(req, &entry.attr, 0.0);
+		(void)send_reply_attr(req, &entry.attr, 0.0);
 		return true;
 	}
 	kernel_inodes_add(&mount_of(req)->kernel_inodes, &attr);
-	(void)fuse_reply_entry(req, &entry);
+	(void)send_reply_entry(req, &entry);
 	return true;
 }
 
@@ -118,7 +119,7 @@ static void own_file_done(struct request *r, const struct fs_result *res)
 	st.st_mode |= S_IWUSR;
 	if (r->inode != NULL)
 		r->inode->kernel_size = res->attr.size;
-	(void)fuse_reply_attr(request_take(r), &st, 0.0);
+	(void)send_reply_attr(request_take(r), &st, 0.0);
 }
 
 static void wrap_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
@@ -145,7 +146,7 @@ static void wrap_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	else if (is_path && expects(e, STORE_CHANGE_RENAME) && e->change.replaced != 0)
 		answer_with_inode(req, e->change.replaced, e->change.mode, removed_name_done);
 	else if (is_path && (expects(e, STORE_CHANGE_CREATE) || expects(e, STORE_CHANGE_RENAME)))
-		(void)fuse_reply_err(req, ENOENT);
+		(void)send_reply_err(req, ENOENT);
 	else if (e != NULL && expects(e, STORE_CHANGE_RENAME) &&
 	         has_old_path(e->queued, parent, name))
 		answer_with_inode(req, e->change.ino, e->change.mode, entries_done);
@@ -165,14 +166,14 @@ static bool answer_change(fuse_req_t req, enum store_change_kind kind, fuse_ino_
 	if (e == NULL)
 		return false;
 	if (!expects(e, kind) || !has_path(e->queued, parent, name)) {
-		(void)fuse_reply_err(req, EPERM);
+		(void)send_reply_err(req, EPERM);
 		return true;
 	}
 	e->done = true;
 	if (kind == STORE_CHANGE_CREATE)
 		answer_with_inode(req, e->change.ino, e->change.mode, entries_done);
 	else
-		(void)fuse_reply_err(req, 0);
+		(void)send_reply_err(req, 0);
 	return true;
 }
 
@@ -219,7 +220,7 @@ static void wrap_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fus
 	ok = expects(e, STORE_CHANGE_RENAME) && has_old_path(e->queued, parent, name) &&
 	     has_path(e->queued, newparent, newname);
 	e->done = e->done || ok;
-	(void)fuse_reply_err(req, ok ? 0 : EPERM);
+	(void)send_reply_err(req, ok ? 0 : EPERM);
 }
 
 static void wrap_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
@@ -232,7 +233,7 @@ static void wrap_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int 
 	else if (expects(e, STORE_CHANGE_MODIFY) && ino == e->change.ino)
 		op_getattr(req, ino, fi);
 	else
-		(void)fuse_reply_err(req, EPERM);
+		(void)send_reply_err(req, EPERM);
 }
 
 /* The notifier opens a file for writing only to close it again, so it needs no right to write. */

@@ -62,7 +62,7 @@ void closes_rename(struct closes *c, struct fs_str from, const struct closed_fil
  * files in it. Only one query may be unanswered at a time. */
 size_t closes_put_question(struct closes *c, uint64_t now_ms, struct buf *out);
 /* Process the leader's answer to the latest query, and call `raise` for each file whose IN_CLOSE_WRITE is due. Files
- * that the answer omits count as closed. So pass an empty answer if the leader is too old to track open files. */
+ * that the answer omits count as closed. */
 void closes_take_answer(struct closes *c, struct reader answer, struct closes_now now,
                         void (*raise)(void *ctx, const struct closed_file *file), void *ctx);
 

@@ -12,6 +12,7 @@
 #include "../core/open_files/handle.h"
 #include "../core/state/lost_inodes.h"
 #include "../core/ops/ops.h"
+#include "../core/state/send_reply.h"
 #include "../../src/base/files.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
@@ -640,11 +641,11 @@ void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t siz
 	end_expectation(n);
 	DL_SEARCH_SCALAR(n->queue, ch, message.serial, serial);
 	if (ch == NULL || size == 0) {
-		(void)fuse_reply_err(req, ENODATA);
+		(void)send_reply_err(req, ENODATA);
 		return;
 	}
 	if (ch->message.kind == NOTIFY_CLOSE && is_executed(n->mount, ch->message.ino)) {
-		(void)fuse_reply_err(req, ETXTBSY);
+		(void)send_reply_err(req, ETXTBSY);
 		return;
 	}
 	n->expected = (struct expected_change){
@@ -653,7 +654,7 @@ void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t siz
 	        .queued = ch,
 	        .was_refused = was_refused,
 	};
-	(void)fuse_reply_buf(req, "1", 1);
+	(void)send_reply_buf(req, "1", 1);
 }
 
 /* ---- start and stop ---- */

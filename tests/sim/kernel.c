@@ -2,11 +2,9 @@
 #include "kernel.h"
 
 #include <fcntl.h>
-#include <limits.h>
 #include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/uio.h>
 #include "../../fuse/available/available.h"
 #include "../../fuse/core/handover/messages.h"
 #include "../../fuse/core/ops/session_end.h"
@@ -14,12 +12,10 @@
 #include "../../fuse/core/requests/reroute.h"
 #include "../../fuse/core/handover/resume.h"
 #include "../../fuse/core/handover/saved_core.h"
+#include "../../fuse/kernel_mount.h"
 
 #define MESSAGE_BYTES_MAX 512u
 #define OUTAGE_MS_MAX     8000u /* the default of 45 s is far longer than a run */
-/* A fake descriptor of /dev/fuse, because libfuse requires one. The simulator does all I/O through callbacks, so
- * libfuse only passes this number to close(2). */
-#define NO_DESCRIPTOR INT_MAX
 
 static struct kernel *kernel_of(const struct mount *m)
 {
@@ -53,7 +49,8 @@ static void pass_to_libfuse(struct kernel *k, pid_t pid, uint64_t unique,
 		memcpy(m.body, r->head, r->head_len);
 	if (r->tail_len > 0)
 		memcpy(m.body + r->head_len, r->tail, r->tail_len);
-	messages_process(&k->mount, k->session, &m, m.header.len);
+	if (!messages_process(&k->mount, k->session, &m, m.header.len))
+		sim_fail(k->host->sim, "the mount has no operation for the opcode %u", r->opcode);
 }
 
 void kernel_send(struct process *p, const struct kernel_request *r, process_on_reply on_reply)
@@ -64,32 +61,20 @@ void kernel_send(struct process *p, const struct kernel_request *r, process_on_r
 	pass_to_libfuse(p->kernel, p->pid, p->unique, r);
 }
 
-/* libfuse calls this to write a reply: its header, and at most one more buffer. No process waits for the
- * reply to FUSE_INIT, or for any reply while its host dies, so these replies are dropped. */
-static ssize_t take_reply(int fd, struct iovec *iov, int count, void *userdata)
+/* No process waits for a reply while its host dies, so such replies are dropped. */
+static int take_reply(struct mount *m, fuse_req_t req, int errnum, const void *body, size_t len)
 {
-	const struct fuse_out_header *header = iov[0].iov_base;
-	struct kernel *k = kernel_of(userdata);
+	const uint64_t unique = messages_end(m, req);
+	struct kernel *k = kernel_of(m);
 
-	(void)fd;
-	messages_note_reply(&k->mount, header->unique);
 	for (struct process *p = k->processes; p < k->processes + KERNEL_PROCESSES_MAX; p++) {
-		if (p->pid == 0 || p->unique != header->unique || k->drops_replies)
+		if (p->pid == 0 || p->unique != unique || k->drops_replies)
 			continue;
 		p->unique = 0;
-		p->on_reply(p, header->error, count > 1 ? iov[1].iov_base : NULL,
-		            count > 1 ? iov[1].iov_len : 0);
+		p->on_reply(p, -errnum, len > 0 ? body : NULL, len);
 		break;
 	}
-	return header->len;
-}
-
-static ssize_t refuse_to_read(int fd, void *buf, size_t size, void *userdata)
-{
-	(void)fd;
-	(void)buf;
-	(void)size;
-	sim_fail(kernel_of(userdata)->host->sim, "libfuse reads a request by itself");
+	return 0;
 }
 
 /* ---- processes ---- */
@@ -363,7 +348,8 @@ static const struct mount_shell shell = {
         .date_ns = date_ns,
         .set_timer = set_timer,
         .processes = &process_questions,
-        .kernel = {.now_ms = kernel_now_ms,
+        .kernel = {.write_reply = take_reply,
+                   .now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,
                    .grow_file = grow_file,
@@ -453,23 +439,20 @@ static void boot_client(struct kernel *k, struct client_opts opts)
 
 /* ---- mounting ---- */
 
+/* libfuse itself writes only replies for which no process waits: to its INIT, and to an INTERRUPT that came too late.
+ * They go to /dev/null. */
 static void start_session(struct kernel *k)
 {
-	static const struct fuse_custom_io io = {.writev = take_reply, .read = refuse_to_read};
-	const struct fuse_init_in in = {.major = FUSE_KERNEL_VERSION,
-	                                .minor = FUSE_KERNEL_MINOR_VERSION,
-	                                .flags = FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS};
-	const struct kernel_request init = {
-	        .opcode = FUSE_INIT, .head = &in, .head_len = sizeof(in)};
+	const int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	char *argv[] = {"simulator", NULL};
 	struct fuse_args args = FUSE_ARGS_INIT(1, argv);
 
 	k->session =
 	        fuse_session_new(&args, &mount_operations, sizeof(mount_operations), &k->mount);
 	fuse_opt_free_args(&args);
-	rfs_check(k->session != NULL &&
-	          fuse_session_custom_io(k->session, &io, NO_DESCRIPTOR) == 0);
-	pass_to_libfuse(k, 0, ++k->last_id, &init);
+	rfs_check(null >= 0 && k->session != NULL && kernel_mount_adopt(k->session, null) &&
+	          messages_start_session(k->session));
+	k->last_id++; /* INIT has used an id */
 }
 
 static void init_core(struct kernel *k, uint64_t root)

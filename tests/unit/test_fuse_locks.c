@@ -3,6 +3,7 @@
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -100,7 +101,7 @@ static const struct fs_op *expect_sent(size_t i, enum fs_op_kind kind)
 
 struct call {
 	int err; /* 1: not answered */
-	struct flock lock;
+	struct fuse_file_lock lock;
 };
 
 #define PID (1 << 30) /* no process has this id */
@@ -157,32 +158,22 @@ void fuse_req_interrupt_func(fuse_req_t req, fuse_interrupt_func_t func, void *d
 	on_interrupt_data = data;
 }
 
-int fuse_reply_err(fuse_req_t req, int err)
+void fuse_reply_none(fuse_req_t)
 {
-	ck_assert_int_eq(call_of(req)->err, 1); /* one reply */
-	call_of(req)->err = err;
-	return 0;
-}
-
-int fuse_reply_write(fuse_req_t req, size_t count)
-{
-	(void)count;
-	return fuse_reply_err(req, 0);
-}
-
-int fuse_reply_buf(fuse_req_t req, const char *buf, size_t size)
-{
-	(void)buf;
-	return fuse_reply_write(req, size);
-}
-
-int fuse_reply_lock(fuse_req_t req, const struct flock *lock)
-{
-	call_of(req)->lock = *lock;
-	return fuse_reply_err(req, 0);
 }
 
 /* ---- the kernel ---- */
+
+static int take_reply(struct mount *, fuse_req_t req, int errnum, const void *body, size_t len)
+{
+	struct call *c = call_of(req);
+
+	ck_assert_int_eq(c->err, 1); /* one reply */
+	c->err = errnum;
+	if (len == sizeof(struct fuse_lk_out))
+		c->lock = ((const struct fuse_lk_out *)body)->lk;
+	return 0;
+}
 
 static struct fuse_file_info info_of(struct file *f, uint64_t owner)
 {
@@ -254,8 +245,12 @@ static void expect_session_alone(size_t i)
 
 static void setup(void)
 {
+	static struct mount_shell shell;
+
 	log_set_level(LOG_LEVEL_ERROR);
-	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .shell = &test_shell};
+	shell = test_shell;
+	shell.kernel.write_reply = take_reply;
+	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .shell = &shell};
 	m.view.root = FS_ROOT_INO;
 	n_sent = n_calls = 0;
 	context.pid = PID;
@@ -743,15 +738,15 @@ START_TEST(test_getlk_reports_the_conflicting_lock)
 		sent[round].cb(sent[round].ctx, &res);
 		sent[round].used = false;
 		ck_assert_int_eq(c->err, 0);
-		ck_assert_int_eq(c->lock.l_type, F_WRLCK);
-		ck_assert_int_eq(c->lock.l_start, 3);
-		ck_assert_int_eq(c->lock.l_len, 0);
-		ck_assert_int_eq(c->lock.l_pid, round == 0 ? 42 : 0);
+		ck_assert_int_eq(c->lock.type, F_WRLCK);
+		ck_assert_uint_eq(c->lock.start, 3);
+		ck_assert_uint_eq(c->lock.end, INT64_MAX);
+		ck_assert_int_eq(c->lock.pid, round == 0 ? 42 : 0);
 	}
 	c = new_call();
 	op_getlk(req_of(c), INO, &fi, &ask);
 	answer(2, 0, 0);
-	ck_assert_int_eq(c->lock.l_type, F_UNLCK);
+	ck_assert_int_eq(c->lock.type, F_UNLCK);
 	buf_free(&b);
 }
 END_TEST

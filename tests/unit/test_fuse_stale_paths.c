@@ -88,13 +88,17 @@ void fuse_req_interrupt_func(fuse_req_t, fuse_interrupt_func_t, void *)
 {
 }
 
-int fuse_reply_err(fuse_req_t, int err)
+void fuse_reply_none(fuse_req_t)
 {
-	reply = err;
-	return 0;
 }
 
 /* ---- the kernel ---- */
+
+static int take_reply(struct mount *, fuse_req_t, int errnum, const void *, size_t)
+{
+	reply = errnum;
+	return 0;
+}
 
 static fuse_req_t new_request(void)
 {
@@ -131,6 +135,7 @@ static void setup(void)
 {
 	log_set_level(LOG_LEVEL_ERROR);
 	shell = test_shell;
+	shell.kernel.write_reply = take_reply;
 	shell.available = (struct mount_available){
 	        .route = choose_route, .read = read_copy, .note_stale_answer = ignore_answer};
 	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .shell = &shell};

@@ -5,6 +5,7 @@
 #include "kernel_cache.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 
 #define LOOKUP_CURRENT_MS 20u
@@ -41,7 +42,7 @@ static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
 	reply_entry(&e, &m->view, attr);
 	e.entry_timeout = timeouts.name_s;
 	e.attr_timeout = timeouts.attr_s;
-	if (fuse_reply_entry(request_take(r), &e) != 0)
+	if (send_reply_entry(request_take(r), &e) != 0)
 		return;
 	k = kernel_inodes_add(&m->kernel_inodes, attr);
 	if (k != NULL) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../open_files/past_inodes.h"
+#include "../state/send_reply.h"
 #include "../../../src/base/mem.h"
 
 /* The entry ".." gets this inode number, because the mount does not know the real one. */
@@ -72,6 +73,6 @@ void listing_reply(fuse_req_t req, uint64_t ino, const struct buf *entries, size
 
 	while (has_room && fs_dirent_next(&rd, &d))
 		has_room = d.cookie <= offset || listing_add_dirent(&l, &d);
-	(void)fuse_reply_buf(req, l.out, l.used);
+	(void)send_reply_buf(req, l.out, l.used);
 	free(l.out);
 }

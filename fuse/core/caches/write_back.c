@@ -8,6 +8,7 @@
 #include "../open_files/handle.h"
 #include "pages.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../../../src/base/log.h"
 #include "../../../src/base/mem.h"
@@ -61,7 +62,7 @@ static void report_failure(fuse_req_t req, const struct request_args *a, int err
 static void fail_write_back(fuse_req_t req, const struct request_args *a, int errnum)
 {
 	report_failure(req, a, errnum, strerror(errnum));
-	(void)fuse_reply_err(req, errnum);
+	(void)send_reply_err(req, errnum);
 }
 
 static void end_write_back(fuse_req_t req, const struct request_args *a, int errnum)
@@ -75,9 +76,9 @@ static void end_write_back(fuse_req_t req, const struct request_args *a, int err
 	if (errnum != 0)
 		fail_write_back(req, a, errnum);
 	else if (w->has_conflict)
-		(void)fuse_reply_err(req, EIO);
+		(void)send_reply_err(req, EIO);
 	else
-		(void)fuse_reply_write(req, a->size);
+		(void)send_reply_write(req, a->size);
 	buf_free(&w->dirty);
 	buf_free(&w->groups);
 	free(w);
@@ -118,7 +119,7 @@ static void whole_done(struct request *r, const struct fs_result *res)
 	if (res->err != 0)
 		fail_write_back(request_take(r), &r->args, reply_errno_ino(res->err, true));
 	else
-		(void)fuse_reply_write(request_take(r), r->args.size);
+		(void)send_reply_write(request_take(r), r->args.size);
 }
 
 static void write_changes(fuse_req_t req, struct request_args a)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include "../caches/entries.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../../../src/model/key_table.h"
@@ -14,7 +15,7 @@ static bool refuse_user(const struct mount *m, fuse_req_t req)
 {
 	if (mount_is_run_by(m, requester_of(req).uid))
 		return false;
-	(void)fuse_reply_err(req, EACCES);
+	(void)send_reply_err(req, EACCES);
 	return true;
 }
 
@@ -55,9 +56,9 @@ void keys_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
 	const struct request_args a = {.done = table_found_done, .name = fs_str_of(name)};
 
 	if (a.name.len > FS_NAME_BYTES_MAX)
-		(void)fuse_reply_err(req, ENAMETOOLONG);
+		(void)send_reply_err(req, ENAMETOOLONG);
 	else if (fs_name_check(a.name) != 0 || !keys_dir_shows(m, a.name))
-		(void)fuse_reply_err(req, ENOENT);
+		(void)send_reply_err(req, ENOENT);
 	else
 		keys_dir_find_table(m, req, &a);
 }
@@ -73,7 +74,7 @@ void keys_dir_unlink(struct mount *m, fuse_req_t req, const char *name)
 
 	(void)snprintf(path, sizeof(path), KEY_TABLE_NAME "/%s", name);
 	if (m->at != 0)
-		(void)fuse_reply_err(req, EROFS);
+		(void)send_reply_err(req, EROFS);
 	else if (!refuse_user(m, req))
 		request_start(
 		        m, req,

@@ -10,6 +10,7 @@
 #include "past_choice.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "virtual.h"
 
@@ -29,9 +30,9 @@ void past_dir_readlink(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 	rfs_check(past_dir_has(ino));
 	format_index(target, ino & ~PAST_DIR);
 	if (past_admits(m, req))
-		(void)fuse_reply_readlink(req, target);
+		(void)send_reply_readlink(req, target);
 	else
-		(void)fuse_reply_err(req, EACCES);
+		(void)send_reply_err(req, EACCES);
 }
 
 /* ---- errors ---- */
@@ -178,9 +179,9 @@ void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
 	struct when w;
 
 	if (!past_admits(m, req)) {
-		(void)fuse_reply_err(req, EACCES);
+		(void)send_reply_err(req, EACCES);
 	} else if (a.name.len > FS_NAME_BYTES_MAX) {
-		(void)fuse_reply_err(req, ENAMETOOLONG);
+		(void)send_reply_err(req, ENAMETOOLONG);
 	} else if (walked != 0) {
 		virtual_reply_entry(m, req, PAST_DIR | walked);
 	} else {
@@ -250,7 +251,7 @@ void past_dir_readdir(struct mount *m, fuse_req_t req, struct file *dir, size_t 
 	};
 
 	if (!past_admits(m, req)) {
-		(void)fuse_reply_err(req, EACCES);
+		(void)send_reply_err(req, EACCES);
 	} else if (off != 0) {
 		listing_reply(req, PAST_DIR, &dir->text, size, (uint64_t)off);
 	} else {

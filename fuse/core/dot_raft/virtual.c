@@ -15,6 +15,7 @@
 #include "keys_dir.h"
 #include "../open_files/requester.h"
 #include "virtual_text.h"
+#include "../state/send_reply.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/base/minmax.h"
 
@@ -84,7 +85,7 @@ void virtual_reply_entry(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
 
 	rfs_check(virtual_is(ino));
 	fill_stat(m, &e.attr, ino);
-	(void)fuse_reply_entry(req, &e);
+	(void)send_reply_entry(req, &e);
 }
 
 /* The lookup of history succeeds for every user, because after an error the kernel would drop the names
@@ -104,7 +105,7 @@ void virtual_lookup(struct mount *m, fuse_req_t req, fuse_ino_t parent, const ch
 	else if (parent == VIRTUAL_DIR && ino != 0)
 		virtual_reply_entry(m, req, ino);
 	else
-		(void)fuse_reply_err(req, ENOENT);
+		(void)send_reply_err(req, ENOENT);
 }
 
 void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino)
@@ -112,7 +113,7 @@ void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 	struct stat st;
 
 	fill_stat(m, &st, ino);
-	(void)fuse_reply_attr(req, &st, 0.0);
+	(void)send_reply_attr(req, &st, 0.0);
 }
 
 /* List .raft/. The offsets of ".", ".." and the files are 0, 1, 2 and so on. */
@@ -132,7 +133,7 @@ void virtual_readdir(struct mount *m, fuse_req_t req, size_t size, off_t off)
 			break;
 		used += n;
 	}
-	(void)fuse_reply_buf(req, out, used);
+	(void)send_reply_buf(req, out, used);
 }
 
 /* ---- open and read ---- */
@@ -146,7 +147,7 @@ static void reply_with_text(struct mount *m, fuse_req_t req, const struct fuse_f
 
 	f->text = text;
 	file_fill_reply(m, f, NULL, &reply);
-	if (fuse_reply_open(req, &reply) != 0)
+	if (send_reply_open(req, &reply) != 0)
 		file_free_plain(m, f);
 }
 
@@ -211,7 +212,7 @@ static void on_events(void *ctx, const struct wire_events *events)
 	if (events != NULL) {
 		event_list_write(w->mount, events, find_limited_user(w), on_events_written, w);
 	} else {
-		(void)fuse_reply_err(w->req, ETIMEDOUT);
+		(void)send_reply_err(w->req, ETIMEDOUT);
 		end_waiting(w);
 	}
 }
@@ -240,7 +241,7 @@ void virtual_abandon(struct mount *m)
 {
 	rfs_check(m->closing && m->requests == NULL); /* no lookup for .raft/events is left */
 	while (m->waiting_opens != NULL) {
-		(void)fuse_reply_err(m->waiting_opens->req, ENOTCONN);
+		(void)send_reply_err(m->waiting_opens->req, ENOTCONN);
 		end_waiting(m->waiting_opens);
 	}
 }
@@ -251,12 +252,12 @@ void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct 
 	struct buf text = {0};
 
 	if (m->closing || (fi->flags & O_ACCMODE) != O_RDONLY) {
-		(void)fuse_reply_err(req, m->closing ? ENOTCONN : EACCES);
+		(void)send_reply_err(req, m->closing ? ENOTCONN : EACCES);
 		return;
 	}
 	/* event_list.c would judge the names of the present by the modes of the mounted point. */
 	if (which == VIRTUAL_EVENTS && m->at != 0 && !mount_is_run_by(m, requester_of(req).uid)) {
-		(void)fuse_reply_err(req, EACCES);
+		(void)send_reply_err(req, EACCES);
 		return;
 	}
 	if (which != VIRTUAL_VERSION && which != VIRTUAL_LAST_ERROR) {
@@ -275,5 +276,5 @@ void virtual_read(fuse_req_t req, size_t size, off_t off, const struct file *f)
 	size_t from = (size_t)off < f->text.len ? (size_t)off : f->text.len;
 	size_t n = f->text.len - from < size ? f->text.len - from : size;
 
-	(void)fuse_reply_buf(req, n > 0 ? (const char *)f->text.data + from : NULL, n);
+	(void)send_reply_buf(req, n > 0 ? (const char *)f->text.data + from : NULL, n);
 }

@@ -193,7 +193,7 @@ static void repeat_interrupt(struct mount *m, struct fuse_session *session, uint
 	             {.unique = unique}};
 
 	if (messages_find(m, unique) != NULL)
-		messages_process(m, session, &message, sizeof(message));
+		(void)messages_process(m, session, &message, sizeof(message));
 }
 
 static void repeat_message(struct mount *m, struct fuse_session *session,
@@ -202,7 +202,7 @@ static void repeat_message(struct mount *m, struct fuse_session *session,
 	/* Copy the message, because the saved bytes are not aligned. */
 	struct fuse_in_header *head = mem_dup(s->message, s->message_len);
 
-	messages_process(m, session, head, s->message_len);
+	(void)messages_process(m, session, head, s->message_len);
 	m->resumed = NULL;
 	if (s->r.interrupted)
 		repeat_interrupt(m, session, head->unique);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "../state/send_reply.h"
 #include "../../../src/base/mem.h"
 
 /* The limits of one search in /proc. */
@@ -86,7 +87,7 @@ struct file *file_of(fuse_req_t req, const struct fuse_file_info *fi)
 	struct file *f = file_find(mount_of(req), fi->fh);
 
 	if (f == NULL)
-		(void)fuse_reply_err(req, ENOTCONN);
+		(void)send_reply_err(req, ENOTCONN);
 	return f;
 }
 
@@ -96,7 +97,7 @@ struct file *file_with_inode(fuse_req_t req, const struct fuse_file_info *fi, in
 
 	if (f == NULL || f->inode != NULL)
 		return f;
-	(void)fuse_reply_err(req, errnum);
+	(void)send_reply_err(req, errnum);
 	return NULL;
 }
 

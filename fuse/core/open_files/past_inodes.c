@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <xxhash.h>
+#include "../state/send_reply.h"
 #include "../../../src/model/exact.h"
 #include "../../../src/model/op_table.h"
 #include "requester.h"
@@ -19,7 +20,7 @@ bool past_refuse_change(fuse_req_t req, uint64_t ino)
 {
 	if (!past_has(mount_of(req), ino))
 		return false;
-	(void)fuse_reply_err(req, EROFS);
+	(void)send_reply_err(req, EROFS);
 	return true;
 }
 

@@ -46,7 +46,7 @@ bool past_is_top(const struct mount *m, uint64_t ino);
  * the offset of the inode numbers in that point's tree. `req` may be NULL.
  *
  * Returns -EROFS if `op` is a change or concerns locks, -EACCES if the user may not use .raft/history, and -ESTALE if
- * the inode is unknown or the cluster is too old to have a history. */
+ * the inode is unknown. */
 int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op, uint64_t *base);
 /* Prepare the attributes of a file in the history for the kernel: convert the inode number, and remove
  * the set-id bits and the device number. */

@@ -20,6 +20,7 @@
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../locks/truncation.h"
@@ -58,7 +59,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 		stale_bases_add(&m->stale_bases, view_cluster_ino(&m->view, attr->ino), stale_base_version_of(attr));
 	writing_note_open(m, f);
 	file_fill_reply(m, f, NULL, &reply);
-	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
+	if (send_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
 		file_release(m, f);
 }
 
@@ -192,7 +193,7 @@ static void open_past_file(struct mount *m, fuse_req_t req, struct request_args 
 	a.op = (struct fs_op){
 	        .kind = FS_OP_READ, .ino = a.ino, .range = {.size = FS_READ_BYTES_MAX}};
 	if (opens_for_change(a.open_flags))
-		(void)fuse_reply_err(req, EROFS);
+		(void)send_reply_err(req, EROFS);
 	else
 		request_start(m, req, &a);
 }
@@ -207,7 +208,7 @@ static bool refuses_changes(const struct mount *m, pid_t tid)
 static void refuse_open(fuse_req_t req, uint64_t ino)
 {
 	failures_note_refused_open(req, ino);
-	(void)fuse_reply_err(req, EROFS);
+	(void)send_reply_err(req, EROFS);
 }
 
 static void open_file(struct mount *m, fuse_req_t req, struct request_args a)
@@ -359,7 +360,7 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	(void)ino;
 	if (f != NULL)
 		file_release(mount_of(req), f);
-	(void)fuse_reply_err(req, 0);
+	(void)send_reply_err(req, 0);
 }
 
 /* ---- write ---- */
@@ -377,7 +378,7 @@ static void write_done(struct request *r, const struct fs_result *res)
 	(void)res;
 	if (is_through_pages(r->mount, &r->args))
 		pages_note_unknown(r->mount, r->inode);
-	(void)fuse_reply_write(request_take(r), r->args.size);
+	(void)send_reply_write(request_take(r), r->args.size);
 }
 
 /* The kernel does not pass RWF_APPEND on. It sends such a write to the end of the file that it knows, where another host
@@ -434,7 +435,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 	if (fi->writepage == 0 && is_through_pages(mount_of(req), &a))
 		pages_note_edited(a.file->inode, (uint64_t)off, size);
 	if (size > FS_WRITE_BYTES_MAX) /* never: the kernel knows this limit (max_write) */
-		(void)fuse_reply_err(req, EIO);
+		(void)send_reply_err(req, EIO);
 	else if (fi->writepage != 0)
 		write_back_start(req, &a);
 	else
@@ -485,7 +486,7 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	};
 
 	if (virtual_is(ino) || a.file == NULL)
-		(void)fuse_reply_err(req, 0);
+		(void)send_reply_err(req, 0);
 	else if (m->resumed != NULL && m->resumed->op_kind == FS_OP_UNLOCK)
 		lock_end_process(m, req, a.file, a.lock_owner, (int)m->resumed->close_errno);
 	else if (m->resumed == NULL && !truncation_note_close(m, a.file, fuse_req_ctx(req)->pid))

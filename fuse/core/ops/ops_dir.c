@@ -16,6 +16,7 @@
 #include "../dot_raft/past_dir.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../dot_raft/virtual.h"
 #include "../../../src/base/mem.h"
@@ -83,7 +84,7 @@ static void listing_done(struct request *r, const struct fs_result *res)
 	else if (l.used == 0 && res->data_len > 0)
 		request_reply_code(r, EINVAL); /* the buffer is too small for one directory entry */
 	else
-		(void)fuse_reply_buf(request_take(r), l.out, l.used);
+		(void)send_reply_buf(request_take(r), l.out, l.used);
 	free(l.out);
 }
 
@@ -147,7 +148,7 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 		return;
 	if (m->view.has_32_bits && (!virtual_is(ino) || ino == KEYS_DIR) &&
 	    !listing_cookie(&dir->text, &cookie)) {
-		(void)fuse_reply_err(req, ESTALE);
+		(void)send_reply_err(req, ESTALE);
 		return;
 	}
 	ended = cookie > 0 && cookie == dir->end_offset;
@@ -157,7 +158,7 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 	if (past_dir_has(ino))
 		past_dir_readdir(m, req, dir, size, off);
 	else if (ended)
-		(void)fuse_reply_buf(req, NULL, 0);
+		(void)send_reply_buf(req, NULL, 0);
 	else if (dir->lists_keys)
 		keys_dir_find_table(m, req,
 		                    &(struct request_args){.done = table_found_done,
@@ -179,7 +180,7 @@ static void reply_with_directory(fuse_req_t req, uint64_t ino)
 	                                           .uid = fuse_req_ctx(req)->uid,
 	                                           .directory = virtual_is(ino) ? 0 : ino});
 
-	if (fuse_reply_open(req, &(struct fuse_file_info){.fh = dir->handle}) != 0)
+	if (send_reply_open(req, &(struct fuse_file_info){.fh = dir->handle}) != 0)
 		file_free_plain(m, dir);
 }
 
@@ -201,9 +202,9 @@ void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	(void)fi;
 	if ((ino & PAST_BIT) != 0 && !past_admits(m, req))
-		(void)fuse_reply_err(req, EACCES);
+		(void)send_reply_err(req, EACCES);
 	else if ((ino & PAST_BIT) != 0 && past_walks_end_at(&m->walks, fuse_req_ctx(req)->pid, ino))
-		(void)fuse_reply_err(req, ESTALE); /* the kernel looks the path up again */
+		(void)send_reply_err(req, ESTALE); /* the kernel looks the path up again */
 	else if (l != NULL && ops_lacks_level(&l->attr, ACCESS_PASS))
 		request_start(m, req,
 		              &(struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino},

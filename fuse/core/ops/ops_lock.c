@@ -15,6 +15,7 @@
 #include "../open_files/past_inodes.h"
 #include "../state/lost_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/outage.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
@@ -185,7 +186,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	if (l == NULL || l->lost) {
 		if (l != NULL)
 			held_lock_give_up(m, l);
-		(void)fuse_reply_err(req, errnum);
+		(void)send_reply_err(req, errnum);
 		return;
 	}
 	lost_locks_note_release(m, l);
@@ -193,7 +194,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	a.op = unlock_all_op(f->inode, l);
 	if (m->closing || fuse_req_interrupted(req)) {
 		lock_start_own_unlock(m, &a.op, requester_of(req).uid);
-		(void)fuse_reply_err(req, errnum);
+		(void)send_reply_err(req, errnum);
 	} else {
 		request_start(m, req, &a);
 	}
@@ -257,7 +258,7 @@ static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 	if (l != NULL && l->lost && l->ranges.len == 0)
 		held_lock_give_up(mount_of(req), l);
 	if (!is_held && !has_request_of_owner(f->inode, op))
-		(void)fuse_reply_err(req, 0);
+		(void)send_reply_err(req, 0);
 	else
 		ask_cluster(req, f, op);
 }
@@ -279,13 +280,13 @@ static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
 	const bool was_sent = m->resumed != NULL && m->resumed->change != 0;
 
 	if (l != NULL && l->lost)
-		(void)fuse_reply_err(req, errno_of_lost_lock(l, op));
+		(void)send_reply_err(req, errno_of_lost_lock(l, op));
 	else if (past_has(m, op->ino) && (op->flags & FS_F_LOCK_SHARED) != 0)
-		(void)fuse_reply_err(req, 0); /* the past has no writers */
+		(void)send_reply_err(req, 0); /* the past has no writers */
 	else if (!was_sent && optimistic_must_wait(m, fuse_req_ctx(req)->pid, f, op))
 		optimistic_wait(req, f, op, start_lock);
 	else if (!was_sent && is_unsafe_conversion(m, fuse_req_ctx(req)->pid, f, op))
-		(void)fuse_reply_err(req, (op->flags & FS_F_LOCK_WAIT) != 0 ? EDEADLK : EAGAIN);
+		(void)send_reply_err(req, (op->flags & FS_F_LOCK_WAIT) != 0 ? EDEADLK : EAGAIN);
 	else if (!was_sent && may_be_optimistic(f->inode, op) && optimistic_is_needed(m, f, op))
 		optimistic_grant(req, f, op, start_lock);
 	else
@@ -365,7 +366,7 @@ static void getlk_done(struct request *r, const struct fs_result *res)
 		/* The id of a process that uses another mount is reported as 0. */
 		out.l_pid = l.session == client_session(r->mount->client) ? (pid_t)l.pid : 0;
 	}
-	(void)fuse_reply_lock(request_take(r), &out);
+	(void)send_reply_lock(request_take(r), &out);
 }
 
 void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *lock)
@@ -385,7 +386,7 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	else /* a writer asks this before it takes its lock */
 		a.awaits_quorum = (a.file->flags & O_ACCMODE) != O_RDONLY;
 	if (past_has(mount_of(req), ino))
-		(void)fuse_reply_lock(req, &(struct flock){.l_type = F_UNLCK});
+		(void)send_reply_lock(req, &(struct flock){.l_type = F_UNLCK});
 	else
 		request_start(mount_of(req), req, &a);
 }

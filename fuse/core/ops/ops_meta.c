@@ -22,6 +22,7 @@
 #include "../dot_raft/past_dir.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../requests/timeouts.h"
@@ -146,7 +147,7 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
 		lookup_dots(m, req, parent, name[1] == '.');
 	else if (n.len > FS_NAME_BYTES_MAX)
-		(void)fuse_reply_err(req, ENAMETOOLONG);
+		(void)send_reply_err(req, ENAMETOOLONG);
 	else
 		request_start(m, req, &a);
 }
@@ -197,7 +198,7 @@ static void reply_attr(struct request *r, const struct fs_result *res, bool kern
 		st.st_blksize = FS_WRITE_BYTES_MAX;
 	if (kernel_may_cache)
 		timeouts = kernel_cache_choose(r, &res->attr);
-	(void)fuse_reply_attr(request_take(r), &st, timeouts.attr_s);
+	(void)send_reply_attr(request_take(r), &st, timeouts.attr_s);
 }
 
 /* After fstat(2), a program may map the whole file. So ask again until the kernel knows its size. */
@@ -237,7 +238,7 @@ static void root_attr_done(struct request *r, const struct fs_result *res)
 	           (res->err == -EACCES || (res->err == -ESTALE && r->mount->at != 0) ||
 	            (res->err == RFS_ENOQUORUM && r->mount->stale))) {
 		reply_stat(&st, &r->mount->view, r->mount->root_known ? &r->mount->root : &unknown);
-		(void)fuse_reply_attr(request_take(r), &st, 0.0);
+		(void)send_reply_attr(request_take(r), &st, 0.0);
 	} else {
 		request_reply_code(r, reply_errno_ino(res->err, false));
 	}
@@ -288,12 +289,12 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 	if ((mask & W_OK) != 0 && past_refuse_change(req, ino))
 		return;
 	if (virtual_is(ino))
-		(void)fuse_reply_err(req, (mask & W_OK) != 0 && ino != KEYS_DIR ? EACCES : 0);
+		(void)send_reply_err(req, (mask & W_OK) != 0 && ino != KEYS_DIR ? EACCES : 0);
 	else if ((mask == F_OK && !timeouts_has_answered(m, fuse_req_ctx(req)->pid, ino)) ||
 	         (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
 	         ((mask & X_OK) == 0 && l != NULL && entries_lookup_is_current(m, l) &&
 	          allows_access(&l->attr, mask)))
-		(void)fuse_reply_err(req, 0);
+		(void)send_reply_err(req, 0);
 	else
 		request_start(m, req, &a);
 }
@@ -339,7 +340,7 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (past_refuse_change(req, ino))
 		return;
 	if (virtual_is(ino)) {
-		(void)fuse_reply_err(req, EACCES);
+		(void)send_reply_err(req, EACCES);
 		return;
 	}
 	if (fi != NULL && (a.file = file_of(req, fi)) == NULL)
@@ -350,7 +351,7 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (rc == 0 && is_redundant(mount_of(req), a.op))
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = ino};
 	if (rc != 0)
-		(void)fuse_reply_err(req, reply_errno(rc, true));
+		(void)send_reply_err(req, reply_errno(rc, true));
 	else
 		request_start(mount_of(req), req, &a);
 }
@@ -366,7 +367,7 @@ static void readlink_done(struct request *r, const struct fs_result *res)
 	if (res->data_len > 0)
 		memcpy(target, res->data, res->data_len);
 	target[res->data_len] = '\0';
-	(void)fuse_reply_readlink(request_take(r), target);
+	(void)send_reply_readlink(request_take(r), target);
 }
 
 void op_readlink(fuse_req_t req, fuse_ino_t ino)
@@ -377,7 +378,7 @@ void op_readlink(fuse_req_t req, fuse_ino_t ino)
 	if (past_dir_has(ino))
 		past_dir_readlink(mount_of(req), req, ino);
 	else if (virtual_is(ino))
-		(void)fuse_reply_err(req, EINVAL);
+		(void)send_reply_err(req, EINVAL);
 	else
 		request_start(mount_of(req), req, &a);
 }
@@ -405,7 +406,7 @@ static void statfs_done(struct request *r, const struct fs_result *res)
 	st.f_ffree = st.f_bfree;
 	st.f_favail = st.f_bfree;
 	st.f_files = s.inodes_used + st.f_ffree;
-	(void)fuse_reply_statfs(request_take(r), &st);
+	(void)send_reply_statfs(request_take(r), &st);
 }
 
 void op_statfs(fuse_req_t req, fuse_ino_t ino)

@@ -14,6 +14,7 @@
 #include "../open_files/owned.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../locks/truncation.h"
@@ -32,7 +33,7 @@ static bool refuse_name(fuse_req_t req, fuse_ino_t parent, const char *name, int
 	                                                : 0;
 
 	if (errnum != 0)
-		(void)fuse_reply_err(req, errnum);
+		(void)send_reply_err(req, errnum);
 	return errnum != 0;
 }
 
@@ -84,7 +85,7 @@ void op_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, const cha
 	if (t.len <= FS_PATH_BYTES_MAX)
 		start_mknod(req, &a, parent, name, S_IFLNK | 0777);
 	else if (!refuse_name(req, parent, name, EEXIST))
-		(void)fuse_reply_err(req, ENAMETOOLONG);
+		(void)send_reply_err(req, ENAMETOOLONG);
 }
 
 /* Whether a CREATE request has opened a file that another mount created a moment ago. The kernel
@@ -135,7 +136,7 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 		f->inode->kept = f->inode->nameless = true;
 	file_fill_reply(m, f, r->name, &fi);
 	reply_entry(&e, &m->view, &res->attr);
-	if (fuse_reply_create(request_take(r), &e, &fi) != 0) {
+	if (send_reply_create(request_take(r), &e, &fi) != 0) {
 		file_release(m, f);
 		return;
 	}
@@ -183,7 +184,7 @@ void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name
 	if (refuse_name(req, parent, name, EEXIST) || past_refuse_change(req, ino))
 		return;
 	if (virtual_is(ino))
-		(void)fuse_reply_err(req, EPERM);
+		(void)send_reply_err(req, EPERM);
 	else
 		request_start(mount_of(req), req, &a);
 }
@@ -278,7 +279,7 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 	if (refuse_name(req, parent, name, EACCES) || refuse_name(req, newparent, newname, EACCES))
 		return;
 	if ((flags & ~(unsigned)(RENAME_NOREPLACE | RENAME_EXCHANGE)) != 0) {
-		(void)fuse_reply_err(req, EINVAL);
+		(void)send_reply_err(req, EINVAL);
 		return;
 	}
 	a.moves_directory =

@@ -10,6 +10,7 @@
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../dot_raft/virtual.h"
+#include "../state/send_reply.h"
 
 /* The nodes change a large range in several steps. res->value is the offset of the next step. After
  * a signal the reply is ETIMEDOUT instead of EINTR, because a part has already been changed. */
@@ -63,14 +64,14 @@ void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t 
 		pages_note_edited(a.file->inode, (uint64_t)offset + (uint64_t)length, 0);
 	}
 	if (!convert_falloc_mode(mode, &a.op.range.how))
-		(void)fuse_reply_err(req, EOPNOTSUPP);
+		(void)send_reply_err(req, EOPNOTSUPP);
 	else
 		request_start(mount_of(req), req, &a);
 }
 
 static void seek_done(struct request *r, const struct fs_result *res)
 {
-	(void)fuse_reply_lseek(request_take(r), (off_t)res->value);
+	(void)send_reply_lseek(request_take(r), (off_t)res->value);
 }
 
 void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse_file_info *fi)
@@ -88,7 +89,7 @@ void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse
 	if (a.file == NULL)
 		return;
 	if (whence != SEEK_DATA && whence != SEEK_HOLE)
-		(void)fuse_reply_err(req, EINVAL);
+		(void)send_reply_err(req, EINVAL);
 	else
 		request_start(mount_of(req), req, &a);
 }
@@ -179,7 +180,7 @@ static void source_size_done(struct request *r, const struct fs_result *res)
 {
 	if (res->err == 0)
 		pages_tell_size(r->mount, r->inode, res->attr.size);
-	(void)fuse_reply_write(request_take(r), (size_t)r->args.size);
+	(void)send_reply_write(request_take(r), (size_t)r->args.size);
 }
 
 static void copy_done(struct request *r, const struct fs_result *res)
@@ -198,7 +199,7 @@ static void copy_done(struct request *r, const struct fs_result *res)
 	else if (needs_source_size(r, source, res->value))
 		request_start(r->mount, request_take(r), &size);
 	else
-		(void)fuse_reply_write(request_take(r), (size_t)size.size);
+		(void)send_reply_write(request_take(r), (size_t)size.size);
 }
 
 static void start_copy(fuse_req_t req, struct request_args a, struct file *source)
@@ -207,7 +208,7 @@ static void start_copy(fuse_req_t req, struct request_args a, struct file *sourc
 	uint64_t n;
 
 	if (is_copied_already(m, source, a.file, &a.op, &n)) {
-		(void)fuse_reply_write(req, (size_t)n);
+		(void)send_reply_write(req, (size_t)n);
 		return;
 	}
 	a.ctx = source;
@@ -239,11 +240,11 @@ void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
 	/* After EOPNOTSUPP, the kernel copies with read and write requests. If the source file has
 	 * a pending truncation, the first read request sends it. */
 	if (flags != 0)
-		(void)fuse_reply_err(req, EINVAL);
+		(void)send_reply_err(req, EINVAL);
 	else if (virtual_is(from) || virtual_is(to) || past_has(mount_of(req), from) ||
 	         source->truncation.state == TRUNCATION_PENDING ||
 	         source->inode->optimistic_locks != NULL)
-		(void)fuse_reply_err(req, EOPNOTSUPP);
+		(void)send_reply_err(req, EOPNOTSUPP);
 	else
 		start_copy(req, a, source);
 }

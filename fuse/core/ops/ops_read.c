@@ -9,6 +9,7 @@
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../requests/usage.h"
 #include "../dot_raft/virtual.h"
@@ -76,7 +77,7 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 {
 	if (step == READ_REPLY) {
 		rfs_check(reply->len <= a.size);
-		(void)fuse_reply_buf(req, reply->data, reply->len);
+		(void)send_reply_buf(req, reply->data, reply->len);
 		return;
 	}
 	start_step(req, a, step);
@@ -179,7 +180,7 @@ static void reply_with_data(struct request *r, const struct fs_result *res)
 
 	if (r->mount->usage != NULL)
 		usage_note_bytes_read(r, len);
-	(void)fuse_reply_buf(request_take(r), res->data, len);
+	(void)send_reply_buf(request_take(r), res->data, len);
 }
 
 /* ---- reads for the kernel's page cache ---- */

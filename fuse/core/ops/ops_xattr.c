@@ -25,6 +25,7 @@
 #include "../open_files/owned.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../locks/truncation.h"
@@ -59,13 +60,13 @@ static bool refuse_xattr(fuse_req_t req, fuse_ino_t ino, const char *name, int v
 	const char *dot = strchr(name, '.');
 
 	if (!is_supported(mount_of(req), name))
-		(void)fuse_reply_err(req, EOPNOTSUPP);
+		(void)send_reply_err(req, EOPNOTSUPP);
 	else if (strcmp(name, VERSION) == 0)
-		(void)fuse_reply_err(req, virtual_errno == ENODATA ? ENODATA : EPERM);
+		(void)send_reply_err(req, virtual_errno == ENODATA ? ENODATA : EPERM);
 	else if (dot[1] == '\0') /* a prefix without a name */
-		(void)fuse_reply_err(req, EINVAL);
+		(void)send_reply_err(req, EINVAL);
 	else if (virtual_is(ino))
-		(void)fuse_reply_err(req, virtual_errno);
+		(void)send_reply_err(req, virtual_errno);
 	else
 		return false;
 	return true;
@@ -89,10 +90,10 @@ void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *v
 	if (past_refuse_change(req, ino) || refuse_xattr(req, ino, name, EACCES))
 		return;
 	if (size > FS_XATTR_BYTES_MAX)
-		(void)fuse_reply_err(req, E2BIG);
+		(void)send_reply_err(req, E2BIG);
 	else if (strcmp(name, FS_XATTR_OWNER) == 0 &&
 	         !owned_mark(mount_of(req), ino, requester_of(req).uid))
-		(void)fuse_reply_err(req, EBADF);
+		(void)send_reply_err(req, EBADF);
 	else
 		request_start(mount_of(req), req, &a);
 }
@@ -112,11 +113,11 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 static void reply_with_value(fuse_req_t req, size_t size, const void *p, size_t n)
 {
 	if (size == 0)
-		(void)fuse_reply_xattr(req, n);
+		(void)send_reply_xattr(req, n);
 	else if (n > size)
-		(void)fuse_reply_err(req, ERANGE);
+		(void)send_reply_err(req, ERANGE);
 	else
-		(void)fuse_reply_buf(req, p, n);
+		(void)send_reply_buf(req, p, n);
 }
 
 static void get_xattr_done(struct request *r, const struct fs_result *res)
@@ -243,7 +244,7 @@ void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	};
 
 	if (is_past ? strcmp(name, CAPABILITY) == 0 : is_capability_check(req, ino, name, size))
-		(void)fuse_reply_err(req, ENODATA);
+		(void)send_reply_err(req, ENODATA);
 	else if ((strcmp(name, VERSION) == 0 || strcmp(name, STALE) == 0) && !virtual_is(ino))
 		get_version_or_stale(req, ino, size, strcmp(name, STALE) == 0);
 	else if (strcmp(name, MOUNT_XATTR_NAME) == 0 && !virtual_is(ino))

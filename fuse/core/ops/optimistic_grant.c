@@ -10,6 +10,7 @@
 #include "../requests/outage.h"
 #include "../open_files/pages_state.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../../../src/base/minmax.h"
 #include "../../../src/model/object.h"
@@ -273,7 +274,7 @@ void optimistic_grant(fuse_req_t req, struct file *f, const struct fs_op *op, lo
 {
 	rfs_check(op->kind == FS_OP_LOCK && (op->flags & FS_F_LOCK_SHARED) != 0);
 	if (!lock_op_is_of_bytes(op) && optimistic_find(f->inode, op) != NULL)
-		(void)fuse_reply_err(req, 0);
+		(void)send_reply_err(req, 0);
 	else if (shares_memory(f->inode) && may_await_quorum(mount_of(req), fuse_req_ctx(req)->pid))
 		optimistic_wait(req, f, op, restart);
 	else

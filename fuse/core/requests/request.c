@@ -18,6 +18,7 @@
 #include "../open_files/owned.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../state/send_reply.h"
 #include "../open_files/requester.h"
 #include "stale_paths.h"
 #include "stale_reads.h"
@@ -48,7 +49,7 @@ void request_reply_code(struct request *r, int errnum)
 {
 	rfs_check(errnum >= 0);
 	if (!r->own)
-		(void)fuse_reply_err(request_take(r), errnum);
+		(void)send_reply_err(request_take(r), errnum);
 }
 
 /* Returns the errno for `code`. If an inode does not exist, it is ESTALE, and the kernel looks the
@@ -644,12 +645,12 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	if (req != NULL && m->closing) {
 		if (a->file != NULL && fs_op_changes_contents(&op))
 			truncation_fail(a->file);
-		(void)fuse_reply_err(req, ENOTCONN);
+		(void)send_reply_err(req, ENOTCONN);
 		return;
 	}
 	refusal = past_has_op(m, &op) ? past_convert_op(m, req, &op, &past_base) : 0;
 	if (refusal != 0 && req != NULL) {
-		(void)fuse_reply_err(req, reply_errno(refusal, false));
+		(void)send_reply_err(req, reply_errno(refusal, false));
 		return;
 	}
 	view_op(&m->view, &op);

@@ -175,9 +175,10 @@ struct saved_request {
 
 /* The kernel's requests as it has sent them; see messages.h. */
 struct kernel_messages {
-	struct kernel_message *unanswered;
+	struct kernel_message *unanswered, *by_req; /* two tables of the same messages */
 	uint64_t current; /* the id of the request that libfuse is processing, until its reply */
 	uint32_t opcode;  /* of that request */
+	fuse_req_t current_req; /* of that request; NULL until its operation calls mount_of() */
 	/* The latest result of request_take(), which a further request may continue. */
 	fuse_req_t taken_req;
 	uint64_t taken_unique;
@@ -388,9 +389,15 @@ static inline struct mount *mount_of_session(void *userdata)
 	return m;
 }
 
+/* libfuse does not reveal the kernel's id of `req`, so this function links the two. An operation has no other way to
+ * reach its mount. So the first call for each message of the kernel has the `req` of that message. */
 static inline struct mount *mount_of(fuse_req_t req)
 {
-	return mount_of_session(fuse_req_userdata(req));
+	struct mount *m = mount_of_session(fuse_req_userdata(req));
+
+	if (m->messages.current != 0 && m->messages.current_req == NULL)
+		m->messages.current_req = req;
+	return m;
 }
 
 static inline uint64_t mount_now_ms(const struct mount *m)
