@@ -24,7 +24,6 @@
 #include "kernel_mount.h"
 #include "mountpoint.h"
 #include "notify/notify.h"
-#include "older/inherited_names.h"
 #include "shell.h"
 #include "proc/submounts.h"
 #include "../src/base/clock.h"
@@ -379,7 +378,6 @@ void mount_serve(struct mount *core)
 {
 	struct linux_mount *m = linux_mount_of(core);
 
-	inherited_names_await(core, mount_device(core));
 	uv_update_time(m->loop);
 	client_await_session(core->client, false);
 	start_notify(m);

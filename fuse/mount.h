@@ -9,7 +9,6 @@
  *   start/             the program raftfs: starts a node, the client and the mount
  *   mount.c            mounts and unmounts
  *   saved_mount.c      describes the mount for the next process; memory_file.c carries that
- *   older/             only for a takeover from release 0.2.0
  *   shell.c            gives the core its clocks and timers, and passes on its questions
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
@@ -95,6 +94,7 @@
  *   open_directories.c the directories that programs have open
  *   inodes.c           open inodes, and the latest names
  *   reply.c            errors and attributes in the kernel's form
+ *   send_reply.c       encodes the replies to the kernel
  *   view.c             subtrees as roots, and other owners and modes
  *   last_error.c       the text of .raft/last_error
  *   mount_options.h    the mount options

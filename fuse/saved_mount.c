@@ -2,7 +2,9 @@
 #include "saved_mount.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+#include "core/handover/saved_core.h"
 #include "../src/base/check.h"
 #include "../src/base/crc.h"
 #include "../src/base/fields.h"
@@ -13,9 +15,7 @@
 #define CRC_AT      12u
 #define HEAD_BYTES  16u
 
-/* For a mount that allows idmapped mounts, this bit is added to the saved mount flags (FIXED_FLAGS). Release 0.2.0 then
- * sees different flags, and refuses the handover. That is necessary, because it cannot find out which users cause the
- * requests on such a mount. */
+/* Release 1.3.0 adds this bit to the saved mount flags (FIXED_FLAGS) if the mount allows idmapped mounts. */
 #define FLAG_IDMAP (1ull << 63)
 
 /* Later releases read these fields, so never reuse the number of a field. */
@@ -30,6 +30,7 @@ static const struct field mount_list[] = {
         [7] = FIELD(stale_since_s),
         [8] = FIELD(idmap),
         [9] = FIELD(is_remounted),
+        [10] = FIELD(release),
 };
 #undef STRUCT
 
@@ -72,15 +73,13 @@ static struct fixed_value value_of(const struct mount_options *o, const struct o
 	rfs_check_failed("the row of a fixed option names its member", __FILE__, __LINE__);
 }
 
-static void encode_options(struct buf *out, const struct mount_options *o, const char *cluster,
-                           bool has_idmap)
+static void encode_options(struct buf *out, const struct mount_options *o, const char *cluster)
 {
 	struct fixed_value all[FIXED_END] = {[FIXED_CLUSTER] = text_value(cluster)};
 
 	for (const struct option_row *row = option_rows; row->words != NULL; row++)
 		if (row->fixed != OPTION_MAY_CHANGE)
 			all[row->fixed] = value_of(o, row);
-	all[FIXED_FLAGS].number |= has_idmap ? FLAG_IDMAP : 0;
 	for (unsigned i = 1; i < FIXED_END; i++) {
 		if (all[i].number == 0)
 			continue;
@@ -153,6 +152,24 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 	return 0;
 }
 
+/* ---- the release ---- */
+
+static int refuse_release(const char *release, struct rfs_err *err)
+{
+	return rfs_err_set(err, RFS_EVERSION,
+	                   "the mount belongs to raftfs %s, and raftfs %s can continue only a "
+	                   "mount of %s or later. Upgrade it to %s first, or unmount it",
+	                   release, RAFTFS_VERSION, SAVED_MOUNT_OLDEST_RELEASE,
+	                   SAVED_MOUNT_OLDEST_RELEASE);
+}
+
+int saved_mount_check_release(const char *release, struct rfs_err *err)
+{
+	if (strverscmp(release, SAVED_MOUNT_OLDEST_RELEASE) < 0)
+		return refuse_release(release, err);
+	return 0;
+}
+
 /* ---- the format ---- */
 
 void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struct mount_options *o,
@@ -161,7 +178,8 @@ void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struc
 	struct saved_mount all = *s;
 	struct buf fixed = {0};
 
-	encode_options(&fixed, o, cluster, s->idmap);
+	(void)snprintf(all.release, sizeof(all.release), "%s", RAFTFS_VERSION);
+	encode_options(&fixed, o, cluster);
 	all.fixed = fixed.data;
 	all.fixed_len = (uint32_t)fixed.len;
 	buf_put(out, MAGIC, MAGIC_BYTES);
@@ -193,5 +211,9 @@ int saved_mount_read(struct saved_mount *s, const void *p, size_t n, struct rfs_
 		return rfs_err_set(err, RFS_ECORRUPT, "the saved state of the mount is damaged");
 	s->core_len = reader_left(&in);
 	s->core = s->core_len > 0 ? in.p : NULL;
+	if (s->release[0] != '\0')
+		return saved_mount_check_release(s->release, err);
+	if (s->core != NULL && saved_core_predates_1_3(s->core, s->core_len))
+		return refuse_release("1.2.0 or older", err);
 	return 0;
 }

@@ -11,7 +11,13 @@
 
 #include "options.h"
 
+/* The release before this one. A mount of an older release cannot be continued. */
+#define SAVED_MOUNT_OLDEST_RELEASE "1.3.0"
+#define SAVED_MOUNT_RELEASE_BYTES  32u
+
 struct saved_mount {
+	/* The release that has written the state. It is empty for 1.3.0 and earlier ones. */
+	char release[SAVED_MOUNT_RELEASE_BYTES];
 	const uint8_t *init; /* the kernel's INIT request */
 	/* The encoded options that the next process must not change (saved_mount_check_options()). */
 	const uint8_t *fixed;
@@ -33,12 +39,17 @@ struct saved_mount {
 };
 
 /* Write the header and the fields of `s` into the empty buffer `out`. The caller may append the saved
- * core (core/handover/saved_core.h), and must then call saved_mount_finish(). s->fixed is not used. */
+ * core (core/handover/saved_core.h), and must then call saved_mount_finish(). s->fixed and s->release are
+ * not used. */
 void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struct mount_options *o,
                        const char *cluster);
 void saved_mount_finish(struct buf *out);
 
-/* Decode and check a saved mount. `s` borrows `p`. Errors: RFS_ECORRUPT, RFS_EVERSION. */
+/* Returns 0 if this process can continue a mount of `release`, and otherwise RFS_EVERSION. */
+int saved_mount_check_release(const char *release, struct rfs_err *err);
+
+/* Decode and check a saved mount. `s` borrows `p`. Errors: RFS_ECORRUPT; RFS_EVERSION, also if its release is too old.
+ * A state that has neither a release nor a core is accepted, because it is the same in 1.3.0 and before. */
 int saved_mount_read(struct saved_mount *s, const void *p, size_t n, struct rfs_err *err);
 
 /* Check that a new process with the options `o` can continue the mount. Some options cannot change, because the kernel

@@ -35,11 +35,10 @@
 /* This timeout has two uses. An interim raftfs, which the guardian has started, serves the mount for at most this long.
  * A new raftfs is killed if it is not serving the mount this long after it took the descriptors. */
 #define GIVE_UP_MS 30000u
-/* The watchdog's timeout after a handover from a release that does not pass the timeout on. It equals WatchdogSec= in
- * raftfs@.service. It also limits how long the guardian waits for the last threads of a dying raftfs. */
-#define WATCHDOG_DEFAULT_MS 15000u
-#define WATCHDOG_OFF_MS     (UINT64_C(1) << 40)
-#define ALIVE_SIGNAL        SIGUSR2 /* raftfs sends this heartbeat to its guardian every TICK_MS. */
+/* How long the guardian waits at most for the last threads of a dying raftfs. */
+#define DYING_MS_MAX    15000u
+#define WATCHDOG_OFF_MS (UINT64_C(1) << 40)
+#define ALIVE_SIGNAL    SIGUSR2 /* raftfs sends this heartbeat to its guardian every TICK_MS. */
 /* The kernel sends this signal to the guardian when raftfs dies. SIGCONT is used because it also wakes a stopped
  * guardian. */
 #define DEATH_SIGNAL SIGCONT
@@ -101,7 +100,7 @@ uint64_t guardian_watchdog_ms(void)
 void guardian_inherit_watchdog(uint64_t ms)
 {
 	if (guardian_is_wanted())
-		set_number("WATCHDOG_USEC", (ms != 0 ? ms : WATCHDOG_DEFAULT_MS) * 1000, true);
+		set_number("WATCHDOG_USEC", ms * 1000, true);
 }
 
 /* Make the kernel kill this process after `ms` milliseconds, or never if `ms` is 0. This ends a hang while no guardian
@@ -223,8 +222,7 @@ static bool wait_for_end(int raftfs, const char *mountpoint)
 			          ull(limit_ms / 1000));
 			(void)syscall(SYS_pidfd_send_signal, raftfs, SIGKILL, NULL, 0);
 		}
-		if (dying_ms >
-		    TICK_MS + (limit_ms < WATCHDOG_DEFAULT_MS ? limit_ms : WATCHDOG_DEFAULT_MS)) {
+		if (dying_ms > TICK_MS + (limit_ms < DYING_MS_MAX ? limit_ms : DYING_MS_MAX)) {
 			abort_connection(mountpoint, mount_id);
 			return false;
 		}
@@ -414,8 +412,7 @@ void guardian_take(const char *mountpoint, int *fds, size_t n)
 	int list[LIST_MAX];
 	size_t len;
 
-	if (!guardian_is_wanted())
-		return;
+	rfs_check(guardian_is_wanted());
 	len = guardian_is_interim() ? parse_list(getenv(LIST_VARIABLE), list)
 	                            : receive_list(mountpoint, list);
 	if (len <= LIST_KEPT)

@@ -17,7 +17,7 @@
  *     connection.
  *
  * If any step fails, the last descriptor of /dev/fuse is closed, so system calls in the mount fail instead of waiting.
- * Without $RAFTFS_STANDBY, the functions in this file do nothing.
+ * Without $RAFTFS_STANDBY, there is no guardian.
  *
  * The process name "raft-standby" and the variable RAFTFS_STANDBY keep the word "standby" because they are released
  * names. The guardian is unrelated to the standby nodes for disaster recovery. */
@@ -59,8 +59,7 @@ void guardian_watch(uv_loop_t *loop, void (*on_lost)(void));
 /* Returns the timeout of systemd's watchdog for this service. systemd does not pass the timeout to a raftfs that
  * ExecReload= starts, so the old raftfs sends the timeout to the new one when it hands over the mount. */
 uint64_t guardian_watchdog_ms(void);
-/* Use the watchdog timeout `ms`, which the previous raftfs process sent when it handed over the mount. `ms` is 0 if
- * that process ran an older release that sends no timeout. A default is then used. */
+/* Use the watchdog timeout `ms`, which the previous raftfs process sent when it handed over the mount. */
 void guardian_inherit_watchdog(uint64_t ms);
 
 #endif

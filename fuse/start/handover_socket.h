@@ -50,8 +50,7 @@ struct handover_offer {
 	char cluster_file[4096];
 	bool runs_node, has_leader;
 	uint64_t watchdog_ms; /* the timeout of the service's watchdog (guardian.h) */
-	/* The name in the mount's certificate. It is empty without TLS, for a node's certificate, and if the old
-	 * process is of release 0.2.0. */
+	/* The name in the mount's certificate. It is empty without TLS, and for a node's certificate. */
 	char cert_name[CERT_WORD_MAX + 1];
 };
 extern const struct fields handover_offer_fields;

@@ -60,8 +60,7 @@ static int ask_for_options(struct remount *r)
 	struct rfs_err err = {0};
 	int rc = successor_copy_options(r->running, &err);
 
-	/* A process refuses during a handover. So can a process of an older release that is still ending, if its
-	 * mount had the same device number. */
+	/* A process refuses during a handover. */
 	for (unsigned n = 0; rc == -ECONNREFUSED && n < ASK_TRIES; n++) {
 		(void)usleep(ASK_PAUSE_US);
 		err = (struct rfs_err){0};
@@ -70,9 +69,9 @@ static int ask_for_options(struct remount *r)
 	if (rc == -ESRCH)
 		return refuse(
 		        r,
-		        "its options are unknown, because its raftfs has ended, belongs to another "
-		        "user or network namespace, or is older than 0.2.0. To make it read-only "
-		        "anyway, run as root:",
+		        "its options are unknown, because its raftfs has ended, or belongs to "
+		        "another user or network namespace. To make it read-only anyway, run as "
+		        "root:",
 		        SHELL_LINE("mount", "-i", "-o", "remount,ro", r->row->path).text);
 	return rc == 0 ? 0 : refuse(r, err.msg, NULL);
 }

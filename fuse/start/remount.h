@@ -5,8 +5,8 @@
  *   - Otherwise it finds the type fuse.raftfs in the kernel's table, and runs mount.fuse, which runs raftfs with the
  *     arguments of a helper. The options then come from that table, which lacks those that only raftfs knows.
  *
- * The kernel alone enforces ro. So the process that serves the mount is only asked for its options, and may be of an
- * older release. The state also outlasts a handover or a restart of that process. */
+ * The kernel alone enforces ro. So the process that serves the mount is only asked for its options. The state also
+ * outlasts a handover or a restart of that process. */
 #ifndef RFS_FUSE_START_REMOUNT_H
 #define RFS_FUSE_START_REMOUNT_H
 

@@ -16,7 +16,7 @@
 #include "../../src/base/process/service_manager.h"
 
 /* The names of the descriptors in systemd's descriptor store. They must not change, because later releases look for
- * them, and raftfs@.service uses "device". */
+ * them. */
 static const char *const names[SERVICE_FDS] = {[SERVICE_STATE] = "state",
                                                [SERVICE_DEVICE] = "device",
                                                [SERVICE_JOURNAL] = "journal",
@@ -122,8 +122,10 @@ void service_store_for_crash(void)
 
 void service_discard(void)
 {
-	guardian_stop();
-	discard_in_manager();
+	if (guardian_is_wanted())
+		guardian_stop();
+	else
+		discard_in_manager();
 }
 
 void service_close_taken(const int fds[SERVICE_FDS])
@@ -133,19 +135,21 @@ void service_close_taken(const int fds[SERVICE_FDS])
 			(void)close(fds[i]);
 }
 
-/* Look for the descriptors in the service manager first, even if this process uses a guardian. The previous raftfs may
- * be of release 0.2.0, which has no guardian. */
-bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
+static void take_from_manager(int fds[SERVICE_FDS])
 {
 	for (size_t i = 0; i < SERVICE_FDS; i++)
 		fds[i] = service_manager_inherit(names[i]);
 	if (fds[SERVICE_STATE] >= 0 || fds[SERVICE_DEVICE] >= 0)
 		discard_in_manager();
-	if (fds[SERVICE_DEVICE] < 0) {
-		service_close_taken(fds);
-		memset(fds, -1, SERVICE_FDS * sizeof(*fds));
+}
+
+bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
+{
+	memset(fds, -1, SERVICE_FDS * sizeof(*fds));
+	if (guardian_is_wanted())
 		guardian_take(mountpoint, fds, SERVICE_FDS);
-	}
+	else
+		take_from_manager(fds);
 	if (fds[SERVICE_STATE] >= 0 && fds[SERVICE_DEVICE] >= 0)
 		return true;
 	service_close_taken(fds);
@@ -160,9 +164,6 @@ void service_become_ready(const struct guardian_owner *owner, const struct mount
 	self = *owner;
 	served = m;
 	covered_id = mountpoint_covered_id(self.mountpoint);
-	/* An earlier raftfs without a guardian process may have left descriptors in the service manager. */
-	if (guardian_is_wanted() && is_continued)
-		discard_in_manager();
 	if (service_can_store())
 		service_store_for_crash();
 	/* The unit raftfs@.service reads this status text. */

@@ -23,8 +23,8 @@
 #include "guardian.h"
 #include "../mount.h"
 
-/* The descriptors that are stored for the next process. Add new ones only at the end, and expect them to be -1 if an
- * earlier release has stored the mount. */
+/* The descriptors that are stored for the next process. Add new ones only at the end. The last two are -1 after a
+ * planned restart, and if the keeper has no room for them. */
 enum { SERVICE_STATE, SERVICE_DEVICE, SERVICE_JOURNAL, SERVICE_OLD_DEVICE, SERVICE_FDS };
 
 /* Whether a guardian or the service manager can keep the mount's descriptors. */

@@ -14,6 +14,7 @@
 #include "../daemon.h"
 #include "../memory_file.h"
 #include "../../src/base/clock.h"
+#include "../../src/base/files.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/text.h"
@@ -50,7 +51,7 @@ static int report_no_mount(const char *mountpoint, int rc)
 	text_print(stderr, "raftfs: cannot take over %s: %s\n", mountpoint,
 	           rc != -ESRCH ? rfs_strerror(rc)
 	                        : "this user has no raftfs mounted there that supports a handover. "
-	                          "An older raftfs must be unmounted and mounted again");
+	                          "A mount of raftfs 0.1.0 must be unmounted");
 	return EXIT_NO_PREDECESSOR;
 }
 
@@ -140,6 +141,25 @@ int successor_copy_options(struct program *p, struct rfs_err *err)
 	return rc == 0 ? inherit_options(p, err) : rc;
 }
 
+/* The offer of 1.3.0 names no release, and is the same as that of older releases. So ask the mount, which needs no
+ * quorum for that. If it does not answer, saved_mount_read() still refuses the whole state of an older release. But
+ * that is too late if the old process runs a node, because this process has then opened the data directory. */
+static int check_unnamed_release(const struct program *p, struct rfs_err *err)
+{
+	char *path = mem_printf("%s/.raft/version", p->mountpoint);
+	char release[SAVED_MOUNT_RELEASE_BYTES];
+	const ssize_t n = files_read_start(path, release, sizeof(release));
+
+	free(path);
+	release[strcspn(release, "\n")] = '\0';
+	if (n >= 0)
+		return saved_mount_check_release(release, err);
+	if (p->successor->offer.runs_node)
+		return rfs_err_set(err, (int)n, "cannot read its release from .raft/version: %s",
+		                   rfs_strerror((int)n));
+	return 0;
+}
+
 int successor_find_mount(struct program *p)
 {
 	struct rfs_err err = {0};
@@ -157,6 +177,8 @@ int successor_find_mount(struct program *p)
 		           p->mountpoint, p->successor->offer.mountpoint);
 		return EXIT_NO_PREDECESSOR;
 	}
+	if (p->successor->mount.release[0] == '\0' && check_unnamed_release(p, &err) != 0)
+		return refuse(p, err.msg);
 	p->inherited = &p->successor->mount;
 	guardian_inherit_watchdog(p->successor->offer.watchdog_ms);
 	if (!p->options.describes_mount && inherit_options(p, &err) != 0)

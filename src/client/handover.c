@@ -157,11 +157,6 @@ void client_save(const struct client *c, struct buf *out)
 	buf_free(&locks);
 }
 
-bool client_keeps_ranges(const struct client *c)
-{
-	return c->lease.ranges.files != NULL;
-}
-
 uint64_t client_change_number(const struct client_req *r)
 {
 	return r->id;
@@ -349,8 +344,7 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 		c->core.protocol_version = saved.protocol_version;
 	if (c->nearest.index_seen < saved.index_seen)
 		c->nearest.index_seen = saved.index_seen;
-	if (saved.leader_has_answered ||
-	    saved.session != 0) /* releases before 1.3.0 save only the latter */
+	if (saved.leader_has_answered)
 		silence_inherit(&c->requests.silence, client_now(&c->core), saved.outage_ms,
 		                saved.longest_outage_ms);
 	seen_inherit(c, &saved.seen, &saved.seen_elsewhere);

@@ -2,30 +2,35 @@
  * and damage is refused. The simulator and test_handover.py test mounts that continue with it. */
 #include <check.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 #include "fuse_shell.h"
-#include "../../fuse/core/caches/kernel_cache.h"
 #include "../../src/model/lock_ranges.h"
 #include "../../fuse/core/locks/locks.h"
 #include "../../fuse/core/ops/ops.h"
 #include "../../fuse/core/handover/records.h"
 #include "../../fuse/core/handover/resume.h"
 #include "../../fuse/core/handover/saved_core.h"
-#include "../../fuse/older/inherited_names.h"
 #include "../../fuse/saved_mount.h"
-#include "../../src/base/clock.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/client_priv.h"
 
 #define INO     12u
 #define SESSION 77u
 
-/* The state of fill_mount() as the first release with handovers has saved it, in hex. Never change it. */
-static const char first_format[] =
+/* The state of fill_mount() as release 1.3.0 has saved it, in hex. */
+static const char state_of_1_3[] =
+        "010d000000080110d00f18f60320e807580102030000000a010003070000000a056572726f72040a0000000a"
+        "086e616d656c65737305130000000803100c18092001800205a802ed8301d00201060800000008041001180c"
+        "2009070400000008061001080a000000080510011802200328040904000000080d10640a0f00000008051001"
+        "800205a802ed8301d002010b090000000a03646972100518010d0300000008f6030e060000000a0474657874"
+        "0c02000000080c0d0c00000008f5031082041864580360030f060000000a046b657074101d00000008f50310"
+        "07180138325a10000000000000000000000000000000806001110400000008031801131c0000000a1a160000"
+        "001206080f180c2808180f28e80730808080808020500114480000000a33084d10011801280130904e42231f"
+        "0000000801104d1801308080808080203a06080f180c280840e80748016001800101900101220ce803000000"
+        "000000000000003203000000";
+/* The same of release 0.2.0. */
+static const char state_of_0_2[] =
         "010d000000080110d00f18f60320e807580102030000000a010003070000000a056572726f72040a0000000a"
         "086e616d656c65737305130000000803100c18092001800205a802ed8301d00201060800000008041001180c"
         "2009070400000008061001080a000000080510011802200328040904000000080d10640a0f00000008051001"
@@ -146,7 +151,7 @@ static int try_to_load(const uint8_t *state, size_t n)
 
 START_TEST(test_a_loaded_core_saves_the_same_state)
 {
-	struct buf state = _i == 0 ? save_full_mount() : decode_hex(first_format);
+	struct buf state = _i == 0 ? save_full_mount() : decode_hex(state_of_1_3);
 	struct buf expected = save_full_mount(), again = {0};
 	struct reader requests;
 	struct mount m;
@@ -203,52 +208,61 @@ START_TEST(test_no_changed_bit_crashes_the_loader)
 }
 END_TEST
 
-static uint64_t read_real_clock(const struct mount *m)
+/* Returns a reader at the item of the first record of this kind. */
+static struct reader find_record(const struct buf *state, enum record_kind kind)
 {
-	(void)m;
-	return clock_mono_ms();
+	struct reader r = reader_of(state->data, state->len);
+
+	while (!r.bad && reader_u8(&r) != kind)
+		(void)reader_bytes(&r, reader_u32(&r));
+	return r;
 }
 
-/* Returns the state that a mount of release 0.2.0 with read=local saves while it is delaying these FUSE replies. */
-static struct buf save_with_replies(const void *replies, uint32_t len)
+START_TEST(test_a_core_suits_release_1_3_and_no_older_one)
 {
-	struct buf plain = decode_hex(first_format), state = {0};
-	const size_t first_len = 1 + 4 + get_le32(plain.data + 1);
+	struct buf state = save_full_mount();
+	struct reader r = find_record(&state, RECORD_LOCK);
+	struct saved_lock lock;
 
-	buf_put(&state, plain.data, first_len);
-	buf_put_u8(&state, RECORD_HELD_REPLIES);
-	fields_put_item(&state, record_fields(RECORD_HELD_REPLIES),
-	                &(struct saved_bytes){.p = replies, .len = len});
-	buf_put(&state, plain.data + first_len, plain.len - first_len);
-	buf_free(&plain);
-	return state;
-}
-
-START_TEST(test_whole_inherited_replies_are_written_after_the_names_have_expired)
-{
-	const struct fuse_out_header replies[] = {{16, 0, 2}, {16, -ENOENT, 4}, {17, 0, 6}};
-	struct buf state = save_with_replies(replies, sizeof(replies));
-	const uint64_t until_ms = clock_mono_ms() + 50;
-	struct mount_shell shell = test_shell;
-	uint8_t written[sizeof(replies)];
-	struct reader requests;
-	struct mount m;
-	int device[2];
-
-	init_mount(&m, 2000);
-	shell.kernel.now_ms = read_real_clock;
-	m.shell = &shell;
-	ck_assert_int_eq(pipe2(device, O_NONBLOCK | O_CLOEXEC), 0);
-	ck_assert_int_eq(saved_core_load(&m, state.data, state.len, &requests, NULL), 0);
-	m.kernel_cache.until_ms = until_ms;
-	kernel_cache_start(&m);
-	inherited_names_await(&m, device[1]);
-	ck_assert_uint_ge(clock_mono_ms(), until_ms + INHERITED_NAMES_MS);
-	ck_assert_int_eq(read(device[0], written, sizeof(written)), 32);
-	ck_assert_mem_eq(written, replies, 32);
-	ck_assert(close(device[0]) == 0 && close(device[1]) == 0);
-	free_mount(&m);
+	ck_assert(fields_next_item(&r, record_fields(RECORD_LOCK), &lock) && lock.has_ranges);
+	ck_assert(!find_record(&state, RECORD_NEEDS_1_3).bad);
 	buf_free(&state);
+}
+END_TEST
+
+/* Read a whole state that names `release`, and has the core `hex`. */
+static int read_state_of(const char *release, const char *hex, struct rfs_err *err)
+{
+	const uint32_t len = (uint32_t)strlen(release);
+	struct buf state = {0}, core = decode_hex(hex);
+	struct saved_mount s;
+	int rc;
+
+	buf_put(&state, "raftfsHO\1\0\0\0\0\0\0\0", 16);
+	buf_put_u32(&state, len > 0 ? 2 + len : 0);
+	if (len > 0)
+		buf_printf(&state, "%c%c%s", 10 << 3 | 2, (int)len, release);
+	buf_put(&state, core.data, core.len);
+	saved_mount_finish(&state);
+	rc = saved_mount_read(&s, state.data, state.len, err);
+	buf_free(&state);
+	buf_free(&core);
+	return rc;
+}
+
+START_TEST(test_only_the_state_of_1_3_or_later_is_accepted)
+{
+	struct rfs_err err = {0};
+
+	ck_assert_int_eq(read_state_of("", state_of_1_3, NULL), 0);
+	ck_assert_int_eq(read_state_of("", "", NULL), 0);
+	ck_assert_int_eq(read_state_of("1.10.0", state_of_1_3, NULL), 0);
+	ck_assert_int_eq(read_state_of("", state_of_0_2, &err), RFS_EVERSION);
+	ck_assert_ptr_nonnull(strstr(err.msg, "raftfs 1.2.0 or older"));
+	ck_assert_ptr_nonnull(strstr(err.msg, "Upgrade it to 1.3.0 first, or unmount"));
+	err = (struct rfs_err){0};
+	ck_assert_int_eq(read_state_of("1.1.0", "", &err), RFS_EVERSION);
+	ck_assert_ptr_nonnull(strstr(err.msg, "raftfs 1.1.0,"));
 }
 END_TEST
 
@@ -280,6 +294,7 @@ START_TEST(test_the_checksum_covers_the_whole_state)
 
 	ck_assert_int_eq(saved_mount_read(&s, state.data, state.len, NULL), 0);
 	ck_assert(s.root == 5 && s.core_len == 4 && memcmp(s.core, "core", 4) == 0);
+	ck_assert_str_eq(s.release, RAFTFS_VERSION);
 	for (size_t i = 0; i < state.len; i++) {
 		ck_assert_int_eq(saved_mount_read(&s, state.data, i, NULL), RFS_ECORRUPT);
 		state.data[i] ^= 1;
@@ -370,7 +385,8 @@ int main(void)
 	tcase_add_loop_test(tc, test_a_loaded_core_saves_the_same_state, 0, 2);
 	tcase_add_test(tc, test_a_core_that_is_cut_or_from_a_later_release_is_refused);
 	tcase_add_test(tc, test_no_changed_bit_crashes_the_loader);
-	tcase_add_test(tc, test_whole_inherited_replies_are_written_after_the_names_have_expired);
+	tcase_add_test(tc, test_a_core_suits_release_1_3_and_no_older_one);
+	tcase_add_test(tc, test_only_the_state_of_1_3_or_later_is_accepted);
 	tcase_add_test(tc, test_the_checksum_covers_the_whole_state);
 	tcase_add_loop_test(tc, test_only_some_options_can_change, 0,
 	                    sizeof(option_changes) / sizeof(option_changes[0]));

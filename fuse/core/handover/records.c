@@ -166,7 +166,7 @@ static const struct field lock_list[] = {
         [2] = FIELD(lock.owner),
         [3] = FIELD(lock.bytes),
         [4] = FIELD(lock.lost),
-        [5] = FIELD(is_given_up),
+        /* 5 is retired */
         [6] = FIELD_INT(lock.pid),
         [7] = FIELD(lock.token),
         [8] = FIELD(lock.is_shared),
@@ -218,13 +218,14 @@ static const struct fields by_kind[] = {
         [RECORD_CLEAN_PAGE] = BYTES_FIELDS,
         [RECORD_REQUESTS] = BYTES_FIELDS,
         [RECORD_CLIENT] = BYTES_FIELDS,
-        [RECORD_HELD_REPLIES] = BYTES_FIELDS,
-        [RECORD_KEPT_RANGES] = BYTES_FIELDS,
+        [RECORD_NEEDS_1_3] = BYTES_FIELDS,
         [RECORD_TIMED_REPLY] = FIELDS(timed_reply_list, struct timed_reply),
         [RECORD_OPTIMISTIC_LOCK] = FIELDS(optimistic_lock_list, struct saved_optimistic_lock),
 };
 
 const struct fields *record_fields(unsigned kind)
 {
-	return kind > 0 && kind < sizeof(by_kind) / sizeof(by_kind[0]) ? &by_kind[kind] : NULL;
+	if (kind >= sizeof(by_kind) / sizeof(by_kind[0]) || by_kind[kind].list == NULL)
+		return NULL;
+	return &by_kind[kind];
 }

@@ -42,23 +42,22 @@ enum record_kind {
 	/* The bytes of the client's state (client/handover.h). This is always the last record. */
 	RECORD_CLIENT = 20,
 	RECORD_TIMED_REPLY = 21, /* struct timed_reply */
-	/* The bytes of the replies that a process of release 0.2.0 had delayed (fuse/older/inherited_names.h). Later
-	 * releases do not write this record. */
-	RECORD_HELD_REPLIES = 22,
+	/* 22 is retired */
 	RECORD_OPTIMISTIC_LOCK = 23, /* struct saved_optimistic_lock */
-	/* No bytes. The client's state has fcntl(2) locks or covers that an older release would lose. */
-	RECORD_KEPT_RANGES = 24,
+	/* No bytes. Each state has this record, so that releases before 1.3.0 refuse the state. */
+	RECORD_NEEDS_1_3 = 24,
 };
 
 struct saved_bytes {
 	const uint8_t *p;
 	uint32_t len;
 	uint64_t number, parent;
-	/* Only RECORD_CLIENT uses these two. `commands` is the output of commands_save(), and `lost_lock_lines` has the
-	 * lines about lost locks in .raft/status. They are not records of their own, because an older release refuses
-	 * an unknown record, but ignores an unknown field. */
+	/* Only RECORD_CLIENT uses the rest. `commands` is the output of commands_save(), and `lost_lock_lines` has the
+	 * lines about lost locks in .raft/status. */
 	struct fs_str commands, lost_lock_lines;
-	struct fs_str seen; /* likewise: the output of seen_files_save() and stale_bases_save() */
+	/* The output of seen_files_save(), repeated_calls_save() and stale_bases_save(). It is never empty, except in
+	 * the state of a release before 1.3.0. */
+	struct fs_str seen;
 };
 
 struct saved_kernel_inode {
@@ -75,8 +74,7 @@ struct saved_lock {
 	struct held_lock lock;
 	uint64_t handle; /* the handle of lock.file, saved in place of that pointer */
 	struct fs_str ranges;
-	/* Releases before 1.3.0 save no ranges, and keep a lost lock that the program has unlocked. */
-	bool has_ranges, is_given_up;
+	bool has_ranges; /* always set; without it, release 1.3.0 would ignore `ranges` */
 };
 
 struct saved_optimistic_lock {

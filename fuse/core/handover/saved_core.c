@@ -127,8 +127,7 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	save_files(m->plain_files, out);
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
 		save_inode(m, i, out);
-	if (client_keeps_ranges(m->client))
-		put_record(out, RECORD_KEPT_RANGES, &(struct saved_bytes){0});
+	put_record(out, RECORD_NEEDS_1_3, &(struct saved_bytes){0});
 	resume_save(m, &part);
 	put_bytes(out, RECORD_REQUESTS, part.data, part.len);
 	buf_clear(&part);
@@ -247,13 +246,8 @@ static bool load_lock(struct loader *l, const struct saved_lock *s)
 
 	if (f == NULL || l->inode == NULL || f->inode != l->inode)
 		return false;
-	if (s->is_given_up)
-		return true;
 	lock = held_lock_find_or_add(f, s->lock.owner, s->lock.bytes);
-	if (s->has_ranges)
-		buf_put(&lock->ranges, s->ranges.p, s->ranges.len);
-	else
-		lock_ranges_add(&lock->ranges, 0, lock_range_end(0, 0));
+	buf_put(&lock->ranges, s->ranges.p, s->ranges.len);
 	lock->lost = s->lock.lost;
 	lock->is_unclaimed = s->lock.is_unclaimed;
 	lock->is_broken = s->lock.is_broken;
@@ -334,8 +328,7 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 	case RECORD_OPTIMISTIC_LOCK: return load_optimistic_lock(l, r->optimistic_lock);
 	case RECORD_PAGES: return load_pages(l, &r->pages);
 	case RECORD_CLEAN_PAGE: return load_clean_page(l, bytes);
-	case RECORD_HELD_REPLIES: m->inherited_replies = reader_of(bytes->p, bytes->len); break;
-	case RECORD_KEPT_RANGES: break;
+	case RECORD_NEEDS_1_3: break;
 	case RECORD_REQUESTS: l->requests = reader_of(bytes->p, bytes->len); break;
 	case RECORD_CLIENT:
 		l->client = reader_of(bytes->p, bytes->len);
@@ -344,6 +337,17 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 		return commands_load(m, reader_of(bytes->commands.p, bytes->commands.len));
 	}
 	return true;
+}
+
+bool saved_core_predates_1_3(const void *state, size_t n)
+{
+	struct reader in = reader_of(state, n);
+	struct saved_bytes last;
+
+	while (!in.bad && reader_u8(&in) != RECORD_CLIENT)
+		(void)reader_bytes(&in, reader_u32(&in));
+	return !in.bad && fields_next_item(&in, record_fields(RECORD_CLIENT), &last) &&
+	       last.seen.len == 0;
 }
 
 /* Load RECORD_MOUNT into `m`. This avoids fields_next_item(), which would clear the members that

@@ -10,8 +10,11 @@
  * get no further event. */
 void saved_core_write(const struct mount *m, struct buf *out);
 
+/* Whether a release before 1.3.0 has written this state. It lacks fields, so it must not be loaded. */
+bool saved_core_predates_1_3(const void *state, size_t n);
+
 /* Load a saved state into `m` and its client. Call this between mount_init() and mount_begin(). It sends nothing. Pass
- * *requests to resume_requests() after mount_begin(). Both *requests and m->inherited_replies point into `state`.
+ * *requests to resume_requests() after mount_begin(). *requests points into `state`.
  *
  * Returns RFS_ECORRUPT if the state is invalid, RFS_EVERSION if it has a record of a later release, and -EBUSY if the
  * client already has a session. After an error the client is unchanged, and the caller must call mount_free(). */

@@ -339,7 +339,7 @@ static void use_file(struct request *r, struct file *f)
 	const pid_t writer = changes ? r->caller : 0;
 
 	rfs_check(f->inode == r->inode);
-	/* An open file belongs to no command yet if it was inherited in a handover from an older release of raftfs. */
+	/* An open file belongs to no command yet if it was opened only for reading. */
 	if (f->command.ref.owner == 0)
 		choose_for_file(m, f, writer, false);
 	else if (now - f->command.last_ms >= COMMAND_FILE_PAUSE_MS)
@@ -507,9 +507,6 @@ bool commands_load(struct mount *m, struct reader in)
 {
 	uint64_t owner;
 
-	/* The input is empty if the previous raftfs is of a release that does not save commands. */
-	if (reader_left(&in) == 0)
-		return true;
 	m->commands.last_number = reader_u32(&in);
 	while ((owner = reader_u64(&in)) != 0) {
 		struct current_command *c = find_or_add_current(m, owner);

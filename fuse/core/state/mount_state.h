@@ -344,7 +344,6 @@ struct mount {
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */
 	struct mount_pages pages;
 	struct kernel_cache kernel_cache;
-	struct reader inherited_replies; /* see fuse/older/inherited_names.h */
 	struct past_walks walks;
 	struct commands commands;
 

@@ -209,7 +209,7 @@ void seen_files_save(const struct seen_files *t, struct buf *out)
 
 void seen_files_load(struct seen_files *t, struct reader *in)
 {
-	const uint64_t n = reader_left(in) > 0 ? reader_varint(in) : 0;
+	const uint64_t n = reader_varint(in);
 
 	for (size_t i = 0; i < min_u64(n, SEEN_EVICTED_SLOTS); i++)
 		t->evicted[i] = reader_varint(in);

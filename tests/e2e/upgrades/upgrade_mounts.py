@@ -1,0 +1,107 @@
+"""Handovers between today's raftfs and that of the last release, and the refusal of older ones."""
+
+import fcntl
+import signal
+
+import harness
+from handover_scenarios import move_without_a_quorum, outlast_two_handovers
+from handovers import hand_over, raftfs_of, status_of, take_over
+from harness import Mount, check, equal, limit, text_of, wait_for
+from lock_checks import try_flock, try_lockf
+from releases import number_of_today, programs_in, programs_of, release
+
+LAST, OLDER = "1.3.0", "1.2.0"
+NOT_TAKEN = 5
+
+
+def version_of(m):
+    return (m / ".raft/version").read_text().strip()
+
+
+@limit(90)
+def test_a_mount_is_upgraded_and_rolled_back_with_open_files_and_locks(env):
+    last, today = programs_of(LAST), harness.BIN
+    with programs_in(last), env.cluster(1) as c:
+        a, b = c.mount("a", "allow_other"), c.mount("b")
+        session = status_of(a, "session")
+        with open(a / "whole", "wb", buffering=0) as whole, open(a / "range", "wb", buffering=0) as part:
+            fcntl.flock(whole, fcntl.LOCK_EX)
+            fcntl.lockf(part, fcntl.LOCK_EX, 10, 5)
+            for programs, version in [(today, number_of_today()), (last, LAST)] * 2:
+                with programs_in(programs):
+                    hand_over(a)
+                equal((version_of(a), status_of(a, "session")), (version, session), "the release and the session")
+                equal((try_flock(b / "whole"), try_lockf(b / "range")), ("EAGAIN", "EAGAIN"), "taking the held locks")
+                whole.write(b"x")
+            fcntl.lockf(part, fcntl.LOCK_UN, 10, 5)
+            equal(try_lockf(b / "range"), "ok", "taking the released range")
+        equal((b / "whole").read_text(), "xxxx", "the file")
+
+
+@limit(90)
+def test_a_restart_changes_the_release_and_keeps_a_lock(env):
+    last, today = programs_of(LAST), harness.BIN
+    with programs_in(last), env.cluster(1) as c:
+        m = Mount(env.dir, "a", ["--cluster", c.toml], env={"RAFTFS_STANDBY": "1"})
+        with open(m / "file", "wb", buffering=0) as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
+            for programs, version in (today, number_of_today()), (last, LAST):
+                m.proc.signal(signal.SIGUSR1)
+                equal(m.proc.wait(10), 0, "exit code of the old process")
+                with programs_in(programs):
+                    m.start()
+                wait_for(lambda: raftfs_of(m) == m.proc.pid, 20, "the new raftfs to serve, and not an interim one")
+                equal((f.write(b"x"), try_flock(m / "file"), version_of(m)), (1, "EAGAIN", version), "a write, the lock and the release")
+        m.proc.signal(signal.SIGINT)
+        equal(m.proc.wait(10), 0, "exit code of the last process")
+
+
+@limit(90)
+def test_all_kinds_of_open_files_outlast_a_rollback(env):
+    today = programs_in(harness.BIN)
+    with release(LAST):
+        outlast_two_handovers(env, today)
+
+
+@limit(90)
+def test_a_rollback_needs_no_quorum(env):
+    today = programs_in(harness.BIN)
+    with release(LAST):
+        move_without_a_quorum(env, today)
+
+
+@limit(90)
+def test_an_upgrade_needs_no_quorum_if_the_kernel_checks_modes(env):
+    """The new process reads .raft/version, for which the kernel asks for the attributes of the root."""
+    with env.cluster(1) as c:
+        with release(LAST):
+            m = c.mount("a", "allow_other,default_permissions,timeout=600")
+        c.pause(1)
+        hand_over(m)
+        c.resume(1)
+        equal(version_of(m), number_of_today(), "the release")
+
+
+def renumbered(env):
+    """A folder with the last release's raftfs, which calls itself OLDER. The offers of the two releases are the same."""
+    path = env.dir / "renumbered/raftfs"
+    path.parent.mkdir()
+    path.write_bytes((programs_of(LAST) / "raftfs").read_bytes().replace(f"{LAST}\0".encode(), f"{OLDER}\0".encode()))
+    path.chmod(0o755)
+    return path.parent
+
+
+def test_an_older_mount_is_refused_by_name_and_keeps_running(env):
+    with env.cluster(1) as c:
+        with programs_in(renumbered(env)):
+            m = Mount(env.dir, "older", ["--cluster", c.toml])
+        with open(m / "file", "wb", buffering=0) as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
+            for options in [], ["--check"]:
+                done = take_over(m, *options)
+                equal(done.returncode, NOT_TAKEN, f"exit code with {options}: {text_of(done)}")
+                for words in f"belongs to raftfs {OLDER},", f"Upgrade it to {LAST} first, or unmount", "nothing has changed":
+                    check(words in text_of(done), f"the refusal lacks '{words}': {text_of(done)}")
+            equal((f.write(b"x"), try_flock(m / "file"), version_of(m)), (1, "EAGAIN", OLDER), "a write, the lock and the release")
+        check("handover" not in m.proc.said(), f"the old process has begun a handover: {m.proc.said()}")
+        m.stop()
