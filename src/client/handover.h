@@ -13,8 +13,6 @@
  * another client has loaded the state and has run client_turn(), `c` must get no further client_turn() or network
  * event. */
 void client_save(const struct client *c, struct buf *out);
-/* Whether that state has locks or covers of caches/kept_ranges.h. */
-bool client_keeps_ranges(const struct client *c);
 /* The number that identifies the change `r` in the saved state. Pass it to client_adopt_change(). */
 uint64_t client_change_number(const struct client_req *r);
 
