@@ -9,12 +9,11 @@
  *   start/             the program raftfs: starts a node, the client and the mount
  *   mount.c            mounts and unmounts
  *   saved_mount.c      describes the mount for the next process; memory_file.c carries that
- *   older/             only for a takeover from release 0.2.0
  *   shell.c            gives the core its clocks and timers, and passes on its questions
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
  *   own_rights.c       asks the cluster for the rights of this host
- *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
+ *   fuse_protocol.c    answers INIT, and converts the requests that libfuse does not know
  *   device.c           reads requests from /dev/fuse, and writes replies
  *   reply_deadline.c   takes the timeouts out of a reply that is written too late
  *   page_cache.c       sends the messages that change the kernel's pages and inodes
@@ -95,6 +94,7 @@
  *   open_directories.c the directories that programs have open
  *   inodes.c           open inodes, and the latest names
  *   reply.c            errors and attributes in the kernel's form
+ *   send_reply.c       encodes the replies to the kernel
  *   view.c             subtrees as roots, and other owners and modes
  *   last_error.c       the text of .raft/last_error
  *   mount_options.h    the mount options
