@@ -1,20 +1,10 @@
 #!/bin/sh
-# Fail if the compiler or the headers of a library are missing or too old. The build runs this before it compiles.
+# Fail if the headers of a library are missing or too old. The build runs this before it compiles.
 # usage: scripts/check-libraries.sh [COMPILER FLAG...]
 set -u
 [ $# -gt 0 ] || set -- g++
 compiler=$*
 status=0
-command -v "$1" >/dev/null || { echo "raftfs needs the compiler $1, which is not installed." >&2; exit 1; }
-
-# Debian's own GCC is exempt, because it builds the packages and the archive. Only the fuzzers use clang.
-case $("$1" --version | head -1) in
-*Debian* | *clang*) ;;
-*)
-	found=$("$1" -dumpversion)
-	[ "${found%%.*}" -ge 16 ] || { echo "raftfs needs GCC 16 or newer, or Debian's GCC, but $1 has the version $found." >&2; exit 1; }
-	;;
-esac
 
 # Convert a version as a header defines it to MAJOR.MINOR.PATCH.
 dotted() {

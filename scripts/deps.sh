@@ -1,8 +1,8 @@
 #!/bin/sh
 # Install the missing packages of Debian 12 or 13. On a system without apt-get, install nothing.
 #
-# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [recipes] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [platforms] [bench]      (build without arguments)
-#   build  for `make all`: compilers, libraries and fuse3
+# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [recipes] [alarms] [deb] [archive] [arm64] [containers] [kernels] [platforms] [bench]      (build without arguments)
+#   build  for `make all`: libraries, binutils and fuse3; the compiler is not Debian's (install-gcc.sh)
 #   test   also for `make test`: the check library, tools that the tests use, and ccache and mold, which build them faster
 #   heavy  also for `make heavy`: large programs that it runs on a mount
 #   web    also for `make test-web`: a browser
@@ -10,7 +10,6 @@
 #   alarms for `make test-alarms`: promtool
 #   deb    also for `make deb` and `make test-deb`
 #   archive also for `make archive`: tools that build ISA-L from Debian's source
-#   cross  also for the archive of the other architecture: a compiler
 #   arm64  also for `make test-arm64`: QEMU
 #   containers also for `make test-containers`: Podman and Compose
 #   kernels also for `make test-kernels`: QEMU
@@ -22,7 +21,7 @@
 # Prints nothing if no package is missing. vendor/README.md explains why each library was chosen.
 set -u
 
-BUILD="build-essential libuv1-dev libfuse3-dev fuse3
+BUILD="binutils make libc6-dev libuv1-dev libfuse3-dev fuse3
 	librocksdb-dev libisal-dev libxxhash-dev libtomlplusplus-dev uthash-dev libjansson-dev
 	libedit-dev libncurses-dev libmicrohttpd-dev libnghttp2-dev libarchive-dev libzstd-dev libssl-dev"
 TEST="acl age ccache check mold python3 sqlite3 strace rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
@@ -33,12 +32,11 @@ WEB="chromium"
 RECIPES="bind9-dnsutils dnsmasq-base haproxy idn2 keepalived lego nginx openssh-server pebble procps prometheus systemd-container"
 # In Debian 12, promtool is part of the server's package.
 if grep -qs '^12' /etc/debian_version; then ALARMS=prometheus; else ALARMS=promtool; fi
-DEB="apt-utils debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
+DEB="apt-utils build-essential debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
 ARCHIVE="debian-archive-keyring dpkg-dev nasm python3"
-if [ "$(uname -m)" = aarch64 ]; then CROSS=g++-x86-64-linux-gnu; else CROSS=g++-aarch64-linux-gnu; fi
 CONTAINERS="podman runc catatonit netavark aardvark-dns iptables docker-compose"
 KERNELS="qemu-system-x86 kmod xz-utils e2fsprogs"
-PLATFORMS="$KERNELS $ALARMS qemu-utils debootstrap debian-archive-keyring libelf-dev zstd btrfs-progs xfsprogs prometheus"
+PLATFORMS="$KERNELS $ALARMS build-essential qemu-utils debootstrap debian-archive-keyring libelf-dev zstd btrfs-progs xfsprogs prometheus"
 # Debian neither starts nor enables the services of glusterfs-server.
 BENCH="python3 git rsync sqlite3 time etcd-client etcd-server golang-go golang-etcd-server-dev glusterfs-server iproute2 nftables"
 LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
@@ -61,7 +59,6 @@ for group in "$@"; do
 	alarms) wanted="$wanted $ALARMS" ;;
 	deb) wanted="$wanted $DEB" ;;
 	archive) wanted="$wanted $ARCHIVE" ;;
-	cross) wanted="$wanted $CROSS" ;;
 	arm64) wanted="$wanted qemu-user-static qemu-system-arm" ;;
 	containers) wanted="$wanted $CONTAINERS" ;;
 	kernels) wanted="$wanted $KERNELS" ;;
@@ -70,7 +67,7 @@ for group in "$@"; do
 	lint) wanted="$wanted $LINT" ;;
 	dev) wanted="$wanted $DEV" ;;
 	*)
-		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [recipes] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [platforms] [bench]" >&2
+		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [recipes] [alarms] [deb] [archive] [arm64] [containers] [kernels] [platforms] [bench]" >&2
 		exit 2
 		;;
 	esac

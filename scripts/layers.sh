@@ -126,7 +126,7 @@ may_include() { # FILE
 
 # Print "A B" for each header B that a file A includes, directly or through other headers.
 list_headers() { # FILE...
-	gcc -MM -std=c2x -D_GNU_SOURCE "$@" | tr -s ' \\\n' '\n' |
+	gcc -MM -std=c23 -D_GNU_SOURCE "$@" | tr -s ' \\\n' '\n' |
 		sed -E ':again; s|/\./|/|; t again; s|[^/]+/\.\./||; t again' | # a/../b is b
 		awk '/:$/ { getline file; next } NF { print file, $0 }'
 }

@@ -1,6 +1,6 @@
 # What is built from what.
 
-.PHONY: programs deps deps-test deps-dev deps-ci check-programs
+.PHONY: programs compiler deps deps-test deps-dev deps-ci check-programs
 
 MAINS    := src/raftd/main.c src/raftctl/main.c fuse/start/main.c
 LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c src/*/*/*.c src/*/*/*/*.c fuse/*.c fuse/*/*.c fuse/*/*/*.c))
@@ -25,6 +25,9 @@ FUZZERS     := $(patsubst tests/fuzz/%.c,$(B)/%,$(wildcard tests/fuzz/fuzz_*.c))
 ## programs: like all, but without installing packages; for packagers
 programs: $(PROGRAMS) $(HELPER)
 
+compiler:
+	@scripts/check-compiler.sh '$(CC)' '$(CXX)'
+deps deps-test deps-dev deps-ci: compiler
 deps:
 	@scripts/deps.sh build
 deps-test:
@@ -59,15 +62,15 @@ $(B)/src/metrics/page.o: src/metrics/page.html
 	$(Q)$(LD) -r -b binary -z noexecstack -o $@ $<
 
 # Before anything is compiled: are the libraries new enough?
-$(B)/libraries.ok: scripts/check-libraries.sh
+$(B)/libraries.ok: scripts/check-libraries.sh | compiler
 	@mkdir -p $(@D)
 	$(Q)scripts/check-libraries.sh $(CXX) -std=$(CXX_STD) $(EXTRA_FLAGS)
 	@touch $@
 
-# Objects depend on the file `flags`, which is written again only if the compilers' commands have changed.
+# Objects depend on the file `flags`, which is written again only if the compiler's version or the commands have changed.
 COMPILE_C   := $(CC) $(CPPFLAGS) $(CFLAGS)
 COMPILE_CXX := $(CXX) $(CPPFLAGS) $(CXXFLAGS)
-FLAGS       := $(strip $(COMPILE_C) $(COMPILE_CXX))
+FLAGS       := $(strip $(shell $(CC) -dumpversion 2>/dev/null) $(COMPILE_C) $(COMPILE_CXX))
 ifneq ($(file <$(B)/flags),$(FLAGS))
 .PHONY: $(B)/flags
 endif
@@ -79,7 +82,7 @@ RELATIVE = -fdebug-prefix-map="$$PWD"=.
 run_compiler = $(CCACHE) $(1) $(RELATIVE) -c -o $@ $<
 
 # A newer compiler has new warnings, which must not stop users and packagers. For all other targets, a warning is an error.
-USER_GOALS := all programs install install-files up down deb dist archive archive-% clean $(PROGRAMS) $(HELPER)
+USER_GOALS := all programs install install-files up down deb dist archive archive-% sysroot clean $(PROGRAMS) $(HELPER)
 export WERROR ?= $(if $(filter-out $(USER_GOALS),$(MAKECMDGOALS)),1,0)
 # Both kinds of builds share their objects, also in ccache, because both first compile with -Werror. If that fails with WERROR=0,
 # the file is compiled again, and NAME.o.warned remains. With WERROR=1, an object that has such a file is out of date.

@@ -4,7 +4,7 @@
 	test-packages fresh-packages test-debian12 test-debian13 release-check
 
 ## deb: Debian packages in build/deb/
-deb:
+deb: compiler
 	@scripts/deps.sh build deb
 	@scripts/deb.sh build/deb
 
@@ -13,7 +13,7 @@ DIST   := build/dist
 archive_of = $(DIST)/raftfs-$(VERSION)-linux-$(1).tar.gz
 
 ## dist: a release in build/dist/: archives, their sources, images, a repository for apt, checksums (needs root and the network)
-dist:
+dist: compiler
 	@scripts/deps.sh deb
 	rm -rf $(DIST)
 	@$(MAKE) --no-print-directory archive
@@ -25,9 +25,10 @@ dist:
 ## archive: only the archives for any Linux, for ARCHES='amd64 arm64' (needs the network)
 archive:
 	@for arch in $(ARCHES); do $(MAKE) --no-print-directory archive-$$arch || exit 1; done
-archive-%:
-	@scripts/deps.sh build archive $(if $(filter $(NATIVE),$*),,cross)
-	@scripts/dist-sysroot.sh $*
+archive-%: compiler
+	@scripts/deps.sh build archive
+	@$(if $(filter $(NATIVE),$*),,scripts/install-gcc.sh $*)
+	@$(MAKE) --no-print-directory STATIC=$* sysroot
 	@$(MAKE) $(PARALLEL) STATIC=$* programs
 	@scripts/dist-archive.sh $(DIST) $(VERSION) $*
 
@@ -95,7 +96,7 @@ LAST_STAGES      := 'asan SIM_SEEDS=1..100 E2E_LONG=skip' known-bugs test-platfo
 	bench-standby bench-witness
 
 ## release-check: all long targets with small counts; runs only the stages that have not passed with these files, and ends with a table
-release-check:
+release-check: compiler
 	@scripts/deps.sh build test lint dev deb recipes platforms
 	@$(MAKE) $(PARALLEL) check-programs
 	@scripts/stages.sh $(WAITING_STAGES) $(COMPUTING_STAGES) $(LAST_STAGES)

@@ -3,7 +3,7 @@
 .PHONY: lint tidy analyze format man picture
 
 ## lint: check the layers and the links of the docs, and run the linters on the newer files
-lint:
+lint: compiler
 	@scripts/deps.sh build lint
 	@status=0; for check in tests/lint/test_*.py scripts/layers.sh scripts/check_docs.py scripts/check_commands.py scripts/check_excuses.py scripts/lint.py; do \
 		$$check || status=1; done; exit $$status

@@ -32,6 +32,8 @@ rm share/raftfs/obsolete
 [ ! -e /usr/local/share/raftfs/obsolete ]
 (cd /usr/local/share && ls man/man1/raftctl.1 bash-completion/completions/raftctl zsh/site-functions/_raftctl \
 	fish/vendor_completions.d/raftctl.fish doc/raftfs/licenses/glibc)
+grep -E '^libstdc\+\+ and libgcc of GCC (1[6-9]|[2-9][0-9])\.' share/doc/raftfs/licenses/gcc
+if grep '^gcc' share/doc/raftfs/licenses/VERSIONS; then exit 1; fi # Debian's GCC has no part in the programs
 PATH=/usr/local/bin:$PATH
 
 # ---- names ----
