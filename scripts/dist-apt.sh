@@ -1,6 +1,6 @@
 #!/bin/bash
 # Build the Debian packages from the working tree, and write a repository for apt to OUTDIR/apt/SUITE.
-# usage: scripts/dist-apt.sh OUTDIR ARCH...      (needs root and the network)
+# usage: scripts/dist-apt.sh OUTDIR ARCH...      (needs root, the network and micromamba)
 # ARCH is amd64 or arm64. A relative OUTDIR starts at the top of the tree.
 # environment: SUITES has the code names (default: bookworm trixie); KEEP=1 keeps the system of a failed build
 set -euo pipefail
@@ -8,7 +8,6 @@ cd "$(dirname "$0")/.."
 # shellcheck source=scripts/fresh.sh
 . scripts/fresh.sh
 [ $# -ge 2 ] || fail "usage: scripts/dist-apt.sh OUTDIR ARCH..."
-declare -A CROSS_COMPILER=([amd64]=g++-x86-64-linux-gnu [arm64]=g++-aarch64-linux-gnu)
 out=$1/apt
 shift
 for arch; do
@@ -31,12 +30,10 @@ build_packages() { # SUITE ARCH DIR
 	sed -i "1s/) [^;]*;/+deb$release) $1;/" "$root/build/raftfs/debian/changelog"
 	logged dpkg --add-architecture "$2"
 	logged apt-get update
-	if [ "$2" = "$(inside dpkg --print-architecture)" ]; then
-		logged apt-get -y --no-install-recommends build-dep /build/raftfs
-	else
-		logged apt-get -y --no-install-recommends build-dep --host-architecture "$2" /build/raftfs
-		logged apt-get -y --no-install-recommends install "${CROSS_COMPILER[$2]}"
-	fi
+	logged apt-get -y --no-install-recommends build-dep --host-architecture "$2" /build/raftfs
+	logged apt-get -y --no-install-recommends install ccache
+	provide_gcc "$2"
+	share_objects "$(scripts/cache.sh "ccache-$1")"
 	logged env -C /build/raftfs DEB_BUILD_OPTIONS=noautodbgsym DEB_CXXFLAGS_APPEND=-g0 \
 		dpkg-buildpackage -us -uc -b --host-arch "$2" -j"$(nproc)"
 	cp "$root"/build/*.deb "$3/"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Build the packages of the last commit with `make deb` in a fresh Debian, unless build/deb-SUITE has them.
-# usage: scripts/fresh-packages.sh SUITE      (a code name, such as trixie; needs root and the network)
+# usage: scripts/fresh-packages.sh SUITE      (a code name, such as trixie; needs root, the network and micromamba)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=scripts/fresh.sh
@@ -14,6 +14,7 @@ trap fresh_remove EXIT
 fresh_make build "$suite"
 say "make deb in Debian $(cat "$root/etc/debian_version")"
 install_packages git make ccache
+provide_gcc
 git clone -q --no-hardlinks . "$root/root/raftfs"
 share_objects "$(scripts/cache.sh "ccache-$suite")"
 inside make -sC /root/raftfs WERROR=1 deb || fail "make deb"

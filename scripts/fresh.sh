@@ -5,6 +5,7 @@
 #                            The base system comes from DEBIAN_MIRROR, and is cached (cache.sh)
 #   inside CMD...            run a command in it
 #   install_packages NAME... install packages in it
+#   provide_gcc [ARCH]       give it GCC 16 in /usr/local/bin, and a cross compiler if ARCH is foreign. Needs micromamba
 #   share_objects FOLDER     let its ccache, once that is installed, use this machine's FOLDER
 #   fresh_remove             unmount everything in it, and delete it
 
@@ -47,6 +48,18 @@ install_packages() { # PACKAGE...
 		{ tail "$root/tmp/apt.log" >&2; fail "cannot install $*"; }
 }
 
+# This machine installs the compilers once (cache.sh), so the fresh system needs no micromamba.
+provide_gcc() { # [ARCH]
+	local gcc arch
+	gcc=$(scripts/cache.sh gcc)/16
+	for arch in "$(uname -m)" "$@"; do
+		scripts/install-gcc.sh "$arch" "$gcc" || fail "cannot install GCC for $arch"
+	done
+	mkdir "$root/opt/gcc"
+	mount --bind -o ro "$gcc" "$root/opt/gcc"
+	inside sh -c 'ln -s /opt/gcc/bin/* /usr/local/bin/'
+}
+
 share_objects() { # FOLDER
 	mkdir -p "$1" "$root/ccache"
 	mount --bind "$1" "$root/ccache"
@@ -54,7 +67,7 @@ share_objects() { # FOLDER
 }
 
 inside() {
-	chroot "$root" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C DEBIAN_FRONTEND=noninteractive "$@"
+	chroot "$root" /usr/bin/env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C DEBIAN_FRONTEND=noninteractive "$@"
 }
 
 fresh_remove() {

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Clone the last commit of this tree into a fresh Debian, and run `make up`, `make test` and `make deb` there.
-# usage: scripts/test-debian.sh SUITE [unit] [golden] [sim] [e2e]      (needs root, the network and /dev/fuse)
+# usage: scripts/test-debian.sh SUITE [unit] [golden] [sim] [e2e]      (needs root, the network, micromamba and /dev/fuse)
 # SUITE is a code name, such as trixie. The other words choose the tests; the default is all.
 # environment: E2E_JOBS as for `make test`; KEEP=1 keeps the system in build/ afterwards
 set -euo pipefail
@@ -28,7 +28,7 @@ step() { # COMMAND [UNSHARE-OPTION...]
 	# shellcheck disable=SC2016 # the inner shell expands them
 	unshare --pid --fork --kill-child --mount-proc="$root/proc" "${@:2}" \
 		sh -ec 'cd "$0"; pivot_root . .; umount -l .; cd /; exec "$@"' "$root" \
-		/usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 \
+		/usr/bin/env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 \
 		DEBIAN_FRONTEND=noninteractive E2E_JOBS="${E2E_JOBS:-}" \
 		bash -ec "cd /root/raftfs; $1; exit" </dev/null || fail "$1"
 }
@@ -50,6 +50,7 @@ say "Debian $(cat "$root/etc/debian_version"), commit $(git rev-parse --short HE
 inside apt-get -qq update
 inside apt-get -qq -y --no-install-recommends install git make >"$root/tmp/apt.log" 2>&1 ||
 	{ tail "$root/tmp/apt.log" >&2; fail "cannot install git and make"; }
+provide_gcc
 git clone -q --no-hardlinks . "$root/root/raftfs"
 share_objects "$(scripts/cache.sh "ccache-$suite")" # from `make test` on; the first build has no ccache
 

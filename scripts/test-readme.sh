@@ -1,6 +1,6 @@
 #!/bin/bash
 # Run the commands of the examples that need only one machine in a fresh Debian, and check their output.
-# usage: scripts/test-readme.sh [USER]      (needs root, the network, /dev/fuse; ports 7001 to 7003 free)
+# usage: scripts/test-readme.sh [USER]      (needs root, the network, micromamba, /dev/fuse; ports 7001 to 7003 free)
 #        scripts/test-readme.sh --packages SUITE
 #        scripts/test-readme.sh --archive FILE
 # Runs the commands as root, or as an ordinary USER with sudo. They clone the last commit of this tree.
@@ -94,14 +94,12 @@ make_busybox_root() {
 
 make_debian_root() {
 	fresh_make build
-	say "git and make, which a reader has"
-	install_packages git make sudo
-	# Reuse the objects that this machine has compiled. test-debian.sh builds without a cache.
-	if command -v ccache >/dev/null; then
-		install_packages ccache
-		share_objects "$(ccache --get-config cache_dir)"
-		printf '%s\n' 'read_only = true' 'stats = false' 'temporary_dir = /tmp' >>"$root/etc/ccache.conf"
-	fi
+	say "git, make and GCC 16, which a reader has"
+	install_packages git make sudo ccache
+	provide_gcc
+	# Reuse the objects of earlier runs. test-debian.sh builds without a cache.
+	share_objects "$(scripts/cache.sh "ccache-$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)")"
+	[ "$user" = root ] || printf '%s\n' 'read_only = true' 'stats = false' 'temporary_dir = /tmp' >>"$root/etc/ccache.conf"
 	[ "$user" = root ] || {
 		inside useradd -m -s /bin/bash "$user"
 		echo "$user ALL=(ALL) NOPASSWD: ALL" >"$root/etc/sudoers.d/reader"

@@ -12,7 +12,7 @@ ARCHES ?= amd64 arm64
 DIST   := build/dist
 archive_of = $(DIST)/raftfs-$(VERSION)-linux-$(1).tar.gz
 
-## dist: a release in build/dist/: archives, their sources, images, a repository for apt, checksums (needs root and the network)
+## dist: a release in build/dist/: archives, their sources, images, a repository for apt, checksums (needs root, the network and micromamba)
 dist: compiler
 	@scripts/deps.sh deb
 	rm -rf $(DIST)
@@ -22,7 +22,7 @@ dist: compiler
 	scripts/dist-apt.sh $(DIST) $(ARCHES)
 	cd $(DIST) && find . -type f ! -name SHA256SUMS -printf '%P\n' | sort | xargs sha256sum >SHA256SUMS
 
-## archive: only the archives for any Linux, for ARCHES='amd64 arm64' (needs the network)
+## archive: only the archives for any Linux, for ARCHES='amd64 arm64' (needs the network; for the other architecture, also micromamba)
 archive:
 	@for arch in $(ARCHES); do $(MAKE) --no-print-directory archive-$$arch || exit 1; done
 archive-%: compiler
@@ -64,7 +64,7 @@ test-apt:
 	@scripts/deps.sh deb
 	@scripts/test-apt.sh $(DIST)
 
-## test-readme: README's first screen, word for word, in a fresh Debian (needs root and the network)
+## test-readme: README's first screen, word for word, in a fresh Debian (needs root, the network and micromamba)
 test-readme:
 	@scripts/deps.sh deb
 	@scripts/test-readme.sh
@@ -75,14 +75,14 @@ test-deb: deb
 	@scripts/test-deb.sh build/deb
 	@scripts/test-deb-hosts.sh build/deb
 
-## test-packages: make deb in a fresh Debian 13, and README's examples with these packages (needs root and the network)
+## test-packages: make deb in a fresh Debian 13, and README's examples with these packages (needs root, the network and micromamba)
 test-packages: fresh-packages
 	@scripts/test-readme.sh --packages trixie
 fresh-packages:
 	@scripts/deps.sh deb
 	@scripts/fresh-packages.sh trixie
 
-## test-debian13: make up, test (TESTS=) and deb in a fresh Debian 13; also test-debian12 (as test-deb)
+## test-debian13: make up, test (TESTS=) and deb in a fresh Debian 13; also test-debian12 (as test-packages)
 test-debian12 test-debian13:
 	@scripts/deps.sh deb
 	@scripts/test-debian.sh $(if $(filter %12,$@),bookworm,trixie) $(TESTS)
