@@ -39,8 +39,8 @@ KERNELS="qemu-system-x86 kmod xz-utils e2fsprogs"
 PLATFORMS="$KERNELS $ALARMS build-essential qemu-utils debootstrap debian-archive-keyring libelf-dev zstd btrfs-progs xfsprogs prometheus"
 # Debian neither starts nor enables the services of glusterfs-server.
 BENCH="python3 git rsync sqlite3 time etcd-client etcd-server golang-go golang-etcd-server-dev glusterfs-server iproute2 nftables"
-LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
-DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"
+LINT="check git python3 clang-format-22 clang-tidy-22 flake8 mypy shellcheck"
+DEV="clang-22 clang-tidy-22 clang-format-22 libclang-rt-22-dev cppcheck lcov valgrind shellcheck"
 
 fail() {
 	echo "scripts/deps.sh: $*" >&2

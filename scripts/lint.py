@@ -21,9 +21,11 @@ LANGUAGE_OF_SUFFIX = {
     ".py": "python",
     ".sh": "shell", ".bash": "shell",
 }
-COMPILER_FLAGS = {"c": ["-xc", "-std=c2x"], "c++": ["-xc++", "-std=c++2b"]}
+CLANG_FORMAT = "clang-format-22"
+CLANG_TIDY = "clang-tidy-22"
+COMPILER_FLAGS = {"c": ["-xc", "-std=c23"], "c++": ["-xc++", "-std=c++23"]}
 # These linters take longer to start than to check a file. So they first get all files at once.
-TAKE_MANY_FILES = ("clang-format", "flake8")
+TAKE_MANY_FILES = (CLANG_FORMAT, "flake8")
 DEFINES = ["-D_GNU_SOURCE", '-DRAFTFS_VERSION="0"']
 
 
@@ -42,8 +44,8 @@ def commands_for(path: str, with_analyzer: bool) -> list[list[str]]:
     argument = f"./{path}" if path.startswith(("-", "@")) else path
     if language in COMPILER_FLAGS:
         checks = [] if with_analyzer else ["--checks=-clang-analyzer-*"]
-        return [["clang-format", "--dry-run", "--Werror", argument],
-                ["clang-tidy", "--quiet", "--config-file=.clang-tidy", *checks, "--header-filter=.*", argument,
+        return [[CLANG_FORMAT, "--dry-run", "--Werror", argument],
+                [CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", *checks, "--header-filter=.*", argument,
                  "--", *COMPILER_FLAGS[language], *DEFINES]]
     if language == "python":
         mypy = ["mypy", "--strict", "--follow-imports=silent", "--cache-dir=build/mypy", argument]
@@ -70,7 +72,7 @@ def warnings_in(files: list[str], output: str) -> str:
 def run_linter(command: list[str], path: str, files: list[str], cache: TidyCache) -> str:
     """What the linter complains about; empty if the file passes."""
     try:
-        if command[0] == "clang-tidy":
+        if command[0] == CLANG_TIDY:
             done = cache.run(command, path)
         else:
             done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
@@ -78,7 +80,7 @@ def run_linter(command: list[str], path: str, files: list[str], cache: TidyCache
         return f"cannot run {command[0]}: {error.strerror}. `make lint` installs it.\n"
     if done.returncode != 0:
         return done.stdout + done.stderr or f"ended with status {done.returncode}\n"
-    return warnings_in(files, done.stdout) if command[0] == "clang-tidy" else ""
+    return warnings_in(files, done.stdout) if command[0] == CLANG_TIDY else ""
 
 
 def accepts_all(linter: str, jobs: list[tuple[str, list[str]]]) -> bool:
@@ -109,10 +111,10 @@ def main() -> int:
         return 0
     if arguments.format:
         sources = [f"./{path}" for path in files if language_of(path) in COMPILER_FLAGS]
-        return subprocess.run(["clang-format", "-i", *sources], stdin=subprocess.DEVNULL).returncode if sources else 0
+        return subprocess.run([CLANG_FORMAT, "-i", *sources], stdin=subprocess.DEVNULL).returncode if sources else 0
 
     jobs = [(path, command) for path in files for command in commands_for(path, arguments.analyzer)]
-    cache = TidyCache(Path(subprocess.check_output(["scripts/cache.sh", "clang-tidy"], text=True).removesuffix("\n")))
+    cache = TidyCache(Path(subprocess.check_output(["scripts/cache.sh", "clang-tidy"], text=True).removesuffix("\n")), CLANG_TIDY)
     faulty = set()
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         is_done = dict(zip(TAKE_MANY_FILES, pool.map(lambda linter: accepts_all(linter, jobs), TAKE_MANY_FILES)))

@@ -12,7 +12,7 @@ out=$(grep -nE '(^|[^_[:alnum:]])(sprintf|vsprintf|strcpy|strcat|gets|atoi|atol|
 
 # ---- cppcheck ----
 out=$(scripts/lint.py --list | grep -E '^(src|fuse)/.*\.c$' |
-	cppcheck --quiet --std=c11 --enable=warning,portability,performance --inline-suppr -j "$(nproc)" \
+	cppcheck --quiet --std=c23 --enable=warning,portability,performance --inline-suppr -j "$(nproc)" \
 		--suppress=missingIncludeSystem --suppress=uninitvar --suppress=nullPointerRedundantCheck --suppress=ctunullpointer \
 		--include=/usr/include/utlist.h --include=/usr/include/uthash.h --template='{file}:{line}: {id}: {message}' \
 		-D_GNU_SOURCE '-DRAFTFS_VERSION="0"' --file-list=- 2>&1)

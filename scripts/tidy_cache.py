@@ -32,10 +32,10 @@ def hash_of_words(*words: str) -> str:
 class TidyCache:
     """The current directory must be the top of the repository. Threads may share an instance."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, program: str) -> None:
         self.folder = folder
         self.began_ns = time.time_ns()
-        self.tools = [hash_of_file(path) for path in (shutil.which("clang-tidy") or "", ".clang-tidy", __file__)]
+        self.tools = [hash_of_file(path) for path in (shutil.which(program) or "", ".clang-tidy", __file__)]
 
     def run(self, command: list[str], source: str) -> "subprocess.CompletedProcess[str]":
         """`command` must end with the compiler's flags. The output has paths relative to the repository."""

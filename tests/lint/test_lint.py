@@ -75,11 +75,11 @@ class Repository(unittest.TestCase):
 class Linters(Repository):
     def test_each_linter_rejects_a_new_file_with_a_fault(self):
         faults = {
-            ("clang-format", "tests/unit/format.c"): badly_formatted([1]),
-            ("clang-tidy", "src/base/deep/er/tidy.c"): UNUSED_PARAMETER,
-            ("clang-tidy", "src/base/not_included.h"): REDUNDANT,
-            ("clang-tidy", "src/base/no_compile.c"): '#include "missing.h"\n',
-            ("clang-tidy", "vendor/x/tidy.cc"): UNUSED_PARAMETER,
+            ("clang-format-22", "tests/unit/format.c"): badly_formatted([1]),
+            ("clang-tidy-22", "src/base/deep/er/tidy.c"): UNUSED_PARAMETER,
+            ("clang-tidy-22", "src/base/not_included.h"): REDUNDANT,
+            ("clang-tidy-22", "src/base/no_compile.c"): '#include "missing.h"\n',
+            ("clang-tidy-22", "vendor/x/tidy.cc"): UNUSED_PARAMETER,
             ("flake8", "tests/e2e/unused.py"): "import os\n",
             ("flake8", "tests/no_suffix"): "#!/usr/bin/python3\nimport os\n",
             ("mypy", "scripts/untyped.py"): UNTYPED,
@@ -115,8 +115,8 @@ class Linters(Repository):
 class WarmCache(Repository):
     def setUp(self):
         super().setUp()
-        self.write("../bin/clang-tidy", f'#!/bin/sh\necho >>{self.base}/runs\nexec {shutil.which("clang-tidy")} "$@"\n')
-        (self.base / "bin/clang-tidy").chmod(0o755)
+        self.write("../bin/clang-tidy-22", f'#!/bin/sh\necho >>{self.base}/runs\nexec {shutil.which("clang-tidy-22")} "$@"\n')
+        (self.base / "bin/clang-tidy-22").chmod(0o755)
         self.write("src/base/old.h", "#define DIVISOR 1\n")
         self.write("src/store/new.h", '#include "../base/old.h"\n')
         self.write("src/store/new.c", '#include "new.h"\n\n' + function("int share(int a)", "return a / DIVISOR;"))
@@ -150,12 +150,12 @@ class WarmCache(Repository):
             self.expect(status, runs)
 
     def test_other_settings_or_another_clang_tidy_check_all_files_again(self):
-        for path in (self.root / ".clang-tidy", self.base / "bin/clang-tidy"):
+        for path in (self.root / ".clang-tidy", self.base / "bin/clang-tidy-22"):
             path.write_text(path.read_text() + "# changed\n")
             self.expect(0, runs=2)
 
     def test_the_answer_for_a_file_that_is_saved_during_the_check_is_not_kept(self):
-        wrapper = self.base / "bin/clang-tidy"
+        wrapper = self.base / "bin/clang-tidy-22"
         wrapper.write_text(wrapper.read_text().replace("exec", "touch src/base/old.h; exec"))
         self.expect(0, runs=2)
         self.expect(0, runs=2)
