@@ -75,7 +75,7 @@ mutate() { # DEFECT -> $work/mutant.o
 	file=$(sed -n 's,^+++ b/,,p' "tests/mutants/$1.patch")
 	cp "$file" "$work/mutant.c" &&
 		patch --quiet --no-backup-if-mismatch "$work/mutant.c" "tests/mutants/$1.patch" &&
-		gcc -std=c2x -D_GNU_SOURCE -DRAFTFS_VERSION='"0"' -pthread -O2 -g \
+		gcc -std=c23 -D_GNU_SOURCE -DRAFTFS_VERSION='"0"' -pthread -O2 -g \
 			-iquote "$(dirname "$file")" -c -o "$work/mutant.o" "$work/mutant.c"
 }
 

@@ -26,7 +26,7 @@ build() { # NAME OBJECT…
 	file=$(sed -n 's,^+++ b/,,p' "tests/mutants/$name.patch")
 	cp "$file" "$work/$name.c" &&
 		patch --quiet --no-backup-if-mismatch "$work/$name.c" "tests/mutants/$name.patch" &&
-		gcc -std=c2x -D_GNU_SOURCE -DRAFTFS_VERSION='"mutant"' -pthread -O2 ${MUTANT_CFLAGS:-} \
+		gcc -std=c23 -D_GNU_SOURCE -DRAFTFS_VERSION='"mutant"' -pthread -O2 ${MUTANT_CFLAGS:-} \
 			-iquote "$(dirname "$file")" -c -o "$work/$name.o" "$work/$name.c" &&
 		gcc -pthread "${linker[@]}" -Wl,--as-needed,--strip-debug -o "$work/$name" "$work/$name.o" "$@" \
 			"$B/libsupport.a" "$B/libraftfs.a" \
