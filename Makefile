@@ -41,6 +41,7 @@ help-all:
 #
 #   MODE=release|debug|asan|tsan|cov|fuzz   how to build; the outputs are in build/$(MODE)/
 #   MOUNT=./mnt   CLUSTER=cluster.toml      for up and down
+#   CC=gcc-16 CXX=g++-16                    GCC 16 under another name; scripts/install-gcc.sh installs one
 #   EXTRA_FLAGS=, EXTRA_LDFLAGS=            more for the compilers and the linker
 #   CCACHE=                                 do not use ccache, although it is installed
 #   WERROR=0|1                              whether a warning stops the build; default: only for tests

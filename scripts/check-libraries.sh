@@ -50,5 +50,6 @@ For a cluster with TLS, use OpenSSL 3, or a version after 4.0.2." >&2
 	;;
 esac
 
-[ $status = 0 ] || echo "Debian 12 and 13 have all libraries in versions that work. For other systems, see docs/guide/install.md." >&2
+[ $status = 0 ] || echo "Debian 12 and 13 have all libraries in versions that work. For other systems, see docs/guide/install.md.
+A compiler in a conda environment does not see this system's libraries. scripts/install-gcc.sh installs one that does." >&2
 exit $status

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Install or update the compiler and the libraries for `make test-newest`: the newest that conda-forge has.
+# Install or update the libraries for `make test-newest`, and a compiler that uses them: the newest that conda-forge has.
 # DIRECTORY/versions then lists them.
 #
 # usage: scripts/newest-toolchain.sh DIRECTORY
