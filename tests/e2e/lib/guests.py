@@ -163,9 +163,9 @@ class Guest:
                   f"PROGRAMS={' '.join(programs)}")
         shutil.rmtree(stage / "usr/share")
         output_of("strip", *(stage / "usr/bin").iterdir())
-        libraries = " ".join(set(re.findall(r"=> (/\S+)", output_of("ldd", *programs))))
+        # The programs must run with the guest's own libstdc++ and libgcc.
+        libraries = " ".join(set(re.findall(r"^\s*(?!libstdc|libgcc)lib\S+ => (/\S+)", output_of("ldd", *programs), re.M)))
         for library in self.must(f"for file in {libraries}; do [ -e $file ] || echo $file; done").split():
-            # A compiler from outside of Debian has its own libstdc++, which must replace the guest's.
             output_of("install", "-D", library, stage / "usr/lib/x86_64-linux-gnu" / Path(library).name)
         self.copy_in(stage / "usr", "/")
         paths = " ".join(f"/{path.relative_to(stage)}" for path in stage.rglob("*"))
