@@ -49,6 +49,7 @@ install_packages() { # PACKAGE...
 }
 
 # This machine installs the compilers once (cache.sh), so the fresh system needs no micromamba.
+# shellcheck disable=SC2120 # ARCH is optional
 provide_gcc() { # [ARCH]
 	local gcc arch
 	gcc=$(scripts/cache.sh gcc)/16
