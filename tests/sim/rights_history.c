@@ -290,6 +290,21 @@ static void follow_sessions(const struct rights_history *h, struct model_state *
 	m->n_sessions = n;
 }
 
+void past_adopt_session(struct rights_history *h, const struct store_cmd *cmd)
+{
+	const struct model_state *m = past_newest(h);
+	const uint64_t sender = cmd->origin.via != 0 ? cmd->origin.via : cmd->origin.caller.id;
+
+	for (size_t i = 0; i < m->n_sessions && sender != 0; i++) {
+		struct model_session *ses = &m->sessions[i];
+
+		if (ses->id != cmd->session || ses->caller != 0 || ses->lease != UINT64_MAX)
+			continue;
+		ses->caller = sender;
+		sim_trace(h->sim, "model: session %llu gets an owner", ull(ses->id));
+	}
+}
+
 /* ---- the model's state after each log entry ---- */
 
 const struct model_state *past_state(const struct rights_history *h, raft_index index)

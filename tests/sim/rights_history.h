@@ -43,6 +43,9 @@ void past_free(struct rights_history *h);
 /* Update the model with the entry that the reference store (sim.newest) has just applied. `cmd` is NULL unless the
  * entry has made a change. */
 void past_add(struct rights_history *h, const struct store_cmd *cmd, const struct fs_result *res);
+/* A session that was opened in protocol version 1 has no owner. It belongs to the first caller that sends a command in
+ * it, even if that command fails. Call this after past_add(), for each command. */
+void past_adopt_session(struct rights_history *h, const struct store_cmd *cmd);
 /* The result of these two functions is valid until the next past_add(). */
 const struct model_state *past_state(const struct rights_history *h, raft_index index);
 const struct model_state *past_newest(const struct rights_history *h);

@@ -455,6 +455,8 @@ void watch_rights_applied(struct sim *s, const struct store_cmd *cmd, const stru
 	struct rights_history *h = &s->users->history;
 
 	past_add(h, cmd != NULL && res->err == 0 && res->index == index ? cmd : NULL, res);
+	if (cmd != NULL)
+		past_adopt_session(h, cmd);
 	s->totals.rules += past_newest(h)->rules.changed_at == index;
 	if (cmd != NULL && cmd->seq != 0)
 		check_command(s, cmd, res, index);
