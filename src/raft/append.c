@@ -133,6 +133,7 @@ void raft_recv_append(struct raft *r, const struct raft_msg *m)
 	}
 	raft_become_follower(r, m->term, m->from);
 	r->leader_heard_ms = r->now_ms;
+	r->has_yielded = false;
 	raft_election_reset_timer(r);
 	news = m->round > r->round_seen;
 	if (news)

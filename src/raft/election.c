@@ -61,6 +61,7 @@ static void enter_term(struct raft *r, raft_term term)
 	rfs_check(term > r->term);
 	r->term = term;
 	r->vote = 0;
+	r->has_yielded = false;
 	r->state_dirty = true;
 	r->verified = 0;
 	r->round_seen = 0;
@@ -293,6 +294,27 @@ static void shorten_election_timer(struct raft *r, raft_id asker)
 		r->elect_deadline_ms = at_ms;
 }
 
+/* This node has granted the pre-vote `m`, so the asker is about to become a candidate. Its VOTE takes a round trip to
+ * arrive, and an election that this node starts meanwhile would split the vote. So this node postpones its election. Of
+ * two pre-candidates, the one with the newer log continues, or else the one with the lower id.
+ *
+ * The asker may be unable to win, for example if it receives no messages. So a node yields only once, until it enters
+ * a new term or hears from a leader. */
+static void yield_to_asker(struct raft *r, const struct raft_msg *m)
+{
+	const bool asker_goes_first =
+	        raft_pos_is_older(raft_log_last(&r->log), m->pos) || m->from < r->opts.id;
+
+	if (r->has_yielded || (r->role == RAFT_PRE_CANDIDATE && !asker_goes_first))
+		return;
+	r->has_yielded = true;
+	if (r->role == RAFT_PRE_CANDIDATE)
+		raft_become_follower(r, r->term, 0);
+	/* Adding the same time on all voters keeps their deadlines apart. */
+	if (r->elect_deadline_ms < r->now_ms + r->opts.election_min_ms)
+		r->elect_deadline_ms += r->opts.election_min_ms;
+}
+
 /* Answer a pre-vote. This changes neither the term nor the vote of this node. */
 static void recv_pre_vote(struct raft *r, const struct raft_msg *m)
 {
@@ -312,6 +334,8 @@ static void recv_pre_vote(struct raft *r, const struct raft_msg *m)
 	if (r->leader != 0 && !raft_hears_from_leader(r) && log_is_behind(r, m->pos))
 		shorten_election_timer(r, m->from);
 	note_vote(r, m, refused);
+	if (refused == NULL)
+		yield_to_asker(r, m);
 	resp = raft_send(r, RAFT_MSG_PRE_VOTE_RESP, m->from);
 	resp->reject = refused != NULL;
 	if (refused == NULL)

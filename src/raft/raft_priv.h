@@ -135,6 +135,7 @@ struct raft {
 	raft_id leader;
 	uint64_t leader_heard_ms;
 	uint64_t elect_deadline_ms;
+	bool has_yielded;  /* to another node's election: see yield_to_asker() */
 	uint32_t slack_ms; /* the timeouts in `opts` include it: see raft_set_slack() */
 
 	/* Leader. */
