@@ -299,7 +299,7 @@ const struct kept_plan kept_plans[] = {
          "{$a reports heavy loss to $b, $b reports breaks to $a};"
          "poor links named"},
         /* A node drops a comparison, because its disk fails just after a Raft snapshot. */
-        {"comparison_meets_failing_disk", 2345,
+        {"comparison_meets_failing_disk", 3353,
          "plain,clients=2,client_think_us=200000,fork=1,nodes=7,change=2,eio=5,full=3,"
          "flush_entries=2,keep_entries=0,fault_every_us=100000,job_us=2000,chunk_bytes=4096,"
          "run_us=2500000",
