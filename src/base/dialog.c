@@ -24,14 +24,13 @@ void dialog_warn(const struct dialog *d, const char *fmt, ...)
 	va_end(ap);
 }
 
-int dialog_confirm(const struct dialog *d, enum dialog_kind question, struct failure *f,
-                   const char *fmt, ...)
+int dialog_confirm(const struct dialog *d, struct failure *f, const char *fmt, ...)
 {
 	bool agrees;
 	va_list ap;
 
 	va_start(ap, fmt);
-	agrees = d == NULL || d->show(d->ctx, question, fmt, ap);
+	agrees = d == NULL || d->show(d->ctx, DIALOG_CONFIRM, fmt, ap);
 	va_end(ap);
 	return agrees ? 0 : failure_set(f, -ECANCELED, "nothing was changed");
 }

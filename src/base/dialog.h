@@ -12,9 +12,6 @@ enum dialog_kind {
 	DIALOG_PROGRESS, /* a line that says what was done */
 	DIALOG_WARNING,
 	DIALOG_CONFIRM, /* says what is about to be done; the user may decline */
-	/* The same, but a script that does not answer continues. A question that is added to a released command must
-	 * have this kind, because an existing script with a terminal would hang. */
-	DIALOG_CONFIRM_IF_TYPED,
 };
 
 struct dialog {
@@ -28,8 +25,8 @@ void dialog_report(const struct dialog *d, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
 void dialog_warn(const struct dialog *d, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
-/* `question` is DIALOG_CONFIRM or DIALOG_CONFIRM_IF_TYPED. Error: -ECANCELED if the user declines. */
-int dialog_confirm(const struct dialog *d, enum dialog_kind question, struct failure *f,
-                   const char *fmt, ...) __attribute__((format(printf, 4, 5)));
+/* Error: -ECANCELED if the user declines, or cannot be asked. */
+int dialog_confirm(const struct dialog *d, struct failure *f, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
 
 #endif

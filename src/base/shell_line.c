@@ -173,6 +173,11 @@ struct shell_arg shell_path(const char *path)
 	return shell_format("%s%s", path[0] == '-' ? "./" : "", path);
 }
 
+const char *shell_before_name(const char *name)
+{
+	return name[0] == '-' ? "--" : NULL;
+}
+
 void shell_put_explanation(struct buf *out, const char *text)
 {
 	struct buf shown = {0};

@@ -61,6 +61,9 @@ struct shell_digits shell_number(uint64_t n);
 struct shell_arg shell_key(const char *key);
 /* Make a command argument from a local path. "./" is prepended if the path would look like an option. */
 struct shell_arg shell_path(const char *path);
+/* Returns the word that must precede the operand `name`, such as the name of a host: "--" if `name` would look like an
+ * option, and otherwise NULL. No option may follow. */
+const char *shell_before_name(const char *name);
 /* Make a command argument, such as "cert:NAME", from a printf format. */
 struct shell_arg shell_format(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 

@@ -94,7 +94,6 @@ static int check_removals(const struct deploy *d)
 		                   "the tar file is empty, possibly because tar failed. To remove "
 		                   "all files in %s/, add --yes",
 		                   d->top->key);
-	plan->asks_scripts = true;
 	plan_warn_of_removals(plan, d->top->key);
 	return 0;
 }

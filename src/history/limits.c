@@ -74,8 +74,8 @@ int history_set_limits(struct cluster *cluster, const struct history_limits *lim
 	if (limits->bytes_max != 0)
 		put_loss_by_size(&st, limits->bytes_max, &loss);
 	if (loss.len > 0)
-		rc = dialog_confirm(dialog, DIALOG_CONFIRM_IF_TYPED, f, "history:%.*s",
-		                    (int)loss.len, (const char *)loss.data);
+		rc = dialog_confirm(dialog, f, "history:%.*s", (int)loss.len,
+		                    (const char *)loss.data);
 	buf_free(&loss);
 	if (rc == 0 && (rc = cluster_ask(cluster, &op, result)) != 0)
 		return cluster_explain_history(cluster, "history", rc, true, f);

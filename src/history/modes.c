@@ -138,7 +138,7 @@ static int prepare_mode(struct cluster *cluster, const struct history_mode_chang
 	if (rc != 0)
 		return cluster_explain_history(cluster, c->dir, rc, false, f);
 	if (effect.n_snapshots > 0)
-		rc = dialog_confirm(dialog, DIALOG_CONFIRM_IF_TYPED, f,
+		rc = dialog_confirm(dialog, f,
 		                    "%s: from now on, when a file in this directory is changed or "
 		                    "removed, its current "
 		                    "contents are also lost from the existing snapshots (%" PRIu64

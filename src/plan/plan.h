@@ -101,10 +101,6 @@ struct plan_user {
 struct plan {
 	struct cluster *cluster;
 	struct plan_user user;
-	/* Wait for an answer even from a script, if the script has a terminal. This is for commands that have prompted
-	 * in every release (base/dialog.h). */
-	bool asks_scripts;
-	bool needs_force; /* the same, but without a terminal the answer is no */
 	/* The command has read its data from standard input, so the user's answer must be read from /dev/tty. */
 	bool has_used_stdin;
 	/* The command makes a snapshot before its first change, so the old contents are kept even if the history is
@@ -129,9 +125,6 @@ struct plan {
 	uint64_t index;   /* the log index of the last successful plan_change(); 0: none */
 	struct text_list warnings;
 	bool must_ask; /* there is a warning, a loss or a lock */
-	/* Set if the contents of some file will certainly be lost, because the file is too large for the history, or
-	 * the history does not keep contents in its directory. */
-	bool has_sure_loss;
 };
 
 /* ---- plan.c ---- */

@@ -107,8 +107,6 @@ uint64_t plan_judge_losses(struct plan *plan, const struct access_table *t, enum
 		if ((f->effects & PLAN_ENDS_CONTENTS) == 0)
 			continue;
 		f->loss = find_sure_loss(plan->cluster, t, mode, f);
-		plan->has_sure_loss |= cluster_is_too_large_to_keep(plan->cluster, f->size) ||
-		                       (f->loss != NULL && !f->vanishes);
 		if (f->loss == NULL && f->vanishes)
 			f->loss =
 			        "files that are owned or have a time to live are not brought back";

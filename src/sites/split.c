@@ -86,7 +86,7 @@ int split_close(struct cluster *c, const struct dialog *d, const struct wire_adm
 		                 "merge these changes. To discard them, add --discard",
 		                 (const char *)text.data);
 	else if (describe_items(split, lost, false, &text))
-		rc = dialog_confirm(d, DIALOG_CONFIRM, f,
+		rc = dialog_confirm(d, f,
 		                    "closing the split declares the following nodes lost, and "
 		                    "abandons their data: %s",
 		                    (const char *)text.data);

@@ -86,7 +86,7 @@ int rollout_forget(struct cluster *c, struct sync_summary *s, const char *const 
 	}
 	sync_summary_judge(s, 0);
 	if (was_rejected && s->state != SYNC_STATE_REJECTED)
-		rc = dialog_confirm(dialog, DIALOG_CONFIRM, f,
+		rc = dialog_confirm(dialog, f,
 		                    "the newest version was rejected because it failed on a "
 		                    "host that you are removing. After the removal, another "
 		                    "host will load that version");

@@ -18,7 +18,7 @@ START_TEST(test_a_command_that_cannot_print_its_json_fails)
 	static struct ctl ctl = {.args = {.command = &command, .json = true}};
 
 	ctl_init(&ctl);
-	ck_assert_int_eq(ctl_confirm_and_run(&ctl), CTL_NO);
+	ck_assert_int_eq(ctl_run(&ctl), CTL_NO);
 	/* The failure is cleared, so it does not affect the next command in `raftctl shell`. */
 	ck_assert(!ctl_json_take_failure());
 }

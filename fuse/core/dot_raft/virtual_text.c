@@ -118,9 +118,8 @@ static void put_client(const struct client_info *info, struct buf *b)
 	           (unsigned long long)info->session, info->inflight,
 	           (unsigned long long)info->retries, (unsigned long long)info->reconnects);
 	put_poor_link(info, b);
-	if (info->last_error[0] != '\0') /* both names have been released */
-		buf_printf(b, "last_client_error: %s\nlast_connection_error: %s\n",
-		           info->last_error, info->last_error);
+	if (info->last_error[0] != '\0')
+		buf_printf(b, "last_client_error: %s\n", info->last_error);
 }
 
 /* Write how many requests of each kind the mount has sent: this shows what a program costs. */

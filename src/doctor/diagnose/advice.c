@@ -47,6 +47,13 @@ static enum step_role role_like(const struct diagnosis *d, raft_id id)
 	return d->survey != NULL && standbys_include(d->survey, id) ? AS_STANDBY : AS_SERVER;
 }
 
+static struct shell_line token_like(const char *name)
+{
+	if (name[0] == '-')
+		return SHELL_LINE("raftctl", "token", shell_format("--like=%s", name).text);
+	return SHELL_LINE("raftctl", "token", "--like", name);
+}
+
 /* Advise creating a join token that gives this host its current role and groups. `is_listed` says whether the cluster
  * still lists the host's old certificate. If it does, `raftctl token --like` can copy the role and the groups from that
  * certificate. */
@@ -58,12 +65,12 @@ static void advise_same_token(struct diagnosis *d, bool is_listed)
 	if (f->host.is_witness || host_has_node(&f->host)) {
 		advise_token(d, f->host.is_witness ? AS_WITNESS : role_like(d, f->host.id));
 	} else if (is_listed) {
-		report_elsewhere(d->report, STEP_FIX,
-		                 SHELL_LINE("raftctl", "token", "--like", f->host.name),
+		report_elsewhere(d->report, STEP_FIX, token_like(f->host.name),
 		                 ADVICE_ON_WORKING_HOST);
 		report_remark(d->report, "prints ADDRESS and TOKEN");
 		report_elsewhere(d->report, STEP_FIX,
-		                 SHELL_LINE("raftctl", "cert", "revoke", f->host.name),
+		                 SHELL_LINE("raftctl", "cert", "revoke",
+		                            shell_before_name(f->host.name), f->host.name),
 		                 ADVICE_ON_WORKING_HOST);
 	} else {
 		report_elsewhere(d->report, STEP_FIX,

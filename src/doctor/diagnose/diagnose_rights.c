@@ -31,7 +31,9 @@ static void report_closed_mount(struct diagnosis *d, const struct mount_facts *m
 	report_remark(r, "shows the groups and their access rules");
 	if (facts_is_managed(d->facts)) {
 		ONLY_IF(r, IF_GROUP_HAS_ACCESS);
-		report_elsewhere(r, STEP_FIX, SHELL_LINE("raftctl", "group", "add", "GROUP", name),
+		report_elsewhere(r, STEP_FIX,
+		                 SHELL_LINE("raftctl", "group", "add", "GROUP",
+		                            shell_before_name(name), name),
 		                 ADVICE_ON_WORKING_HOST);
 		ONLY_IF(r, IF_NO_GROUP_HAS_ACCESS);
 	}

@@ -40,7 +40,6 @@ int undo_review(struct undo *u)
 	plan->has_snapshot = !u->is_atomic && !cluster_is_limited(u->cluster) &&
 	                     u->history.n_names < PAST_NAMES_MAX;
 	(void)plan_review(plan, &u->failure);
-	plan->needs_force = !u->is_atomic || plan->has_sure_loss;
 	return u->failure.code;
 }
 

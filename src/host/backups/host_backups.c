@@ -158,8 +158,8 @@ static int confirm_plan(const struct host *h, const struct buf *old_keys,
 	describe_dropped_keys(old_keys, &plan->recipients, &text);
 	if (text.len > 0 && !may_ask)
 		dialog_warn(h->dialog, "%s", (const char *)text.data);
-	else if (text.len > 0 && dialog_confirm(h->dialog, DIALOG_CONFIRM_IF_TYPED, NULL, "%s",
-	                                        (const char *)text.data) != 0)
+	else if (text.len > 0 &&
+	         dialog_confirm(h->dialog, NULL, "%s", (const char *)text.data) != 0)
 		rc = rfs_err_set(err, -ECANCELED, "nothing was changed");
 	buf_free(&text);
 	return rc;

@@ -121,22 +121,19 @@ static int begin_leaving(struct host *h, bool is_forced, struct rfs_err *err)
 	return h->machine->save(h, err);
 }
 
-static int ask_user(const struct host *h, const struct leave_request *r, enum leave_impact impact,
-                    struct rfs_err *err)
+static int ask_user(const struct host *h, const struct leave_request *r, struct rfs_err *err)
 {
-	const enum dialog_kind question =
-	        impact == LEAVE_AFFECTS_USERS ? DIALOG_CONFIRM : DIALOG_CONFIRM_IF_TYPED;
 	int rc;
 
-	if (impact == LEAVE_AFFECTS_NOBODY || r->is_forced)
+	if (r->is_forced)
 		return 0;
 	if (r->is_clone)
-		rc = dialog_confirm(h->dialog, question, NULL,
-		                    "this machine stops being the host %s", h->name);
+		rc = dialog_confirm(h->dialog, NULL, "this machine stops being the host %s",
+		                    h->name);
 	else
 		rc = dialog_confirm(
-		        h->dialog, question, NULL,
-		        "%s leaves cluster %s, and its data and keys are %s", h->name, h->cluster,
+		        h->dialog, NULL, "%s leaves cluster %s, and its data and keys are %s",
+		        h->name, h->cluster,
 		        leave_deletes_data(host_get_leave_facts(h, false), true) ? "deleted"
 		                                                                 : "renamed");
 	return host_take_answer(h, rc, err);
@@ -167,14 +164,14 @@ static int begin_leaving_as_clone(struct host *h, struct rfs_err *err)
 int leave_cluster(struct host *h, const struct leave_request *r, struct rfs_err *err)
 {
 	const bool has_begun = h->state == HOST_REMOVED || h->state == HOST_ABANDONED;
-	enum leave_impact impact = LEAVE_AFFECTS_NOBODY;
+	bool affects_others = false;
 
 	if (!has_begun && !r->is_clone && host_check_not_clone(h, err) != 0)
 		return err->code;
 	if (!has_begun && r->is_clone && !r->is_forced && host_check_not_original(h, err) != 0)
 		return err->code;
 	if (h->state == HOST_READY && r->show_effects != NULL) {
-		impact = r->show_effects(h);
+		affects_others = r->show_effects(h);
 		dialog_report(h->dialog, "- the command %s",
 		              leave_describe(host_get_leave_facts(h, r->is_clone)));
 	}
@@ -182,7 +179,7 @@ int leave_cluster(struct host *h, const struct leave_request *r, struct rfs_err 
 		return err->code;
 	if (r->is_dry_run)
 		return 0;
-	if (machine_check_interrupt(h, err) != 0 || ask_user(h, r, impact, err) != 0)
+	if (machine_check_interrupt(h, err) != 0 || (affects_others && ask_user(h, r, err) != 0))
 		return err->code;
 	if (has_begun)
 		return 0;

@@ -9,8 +9,8 @@ struct leave_request {
 	bool is_forced;  /* leave even if the cluster cannot remove this host */
 	bool is_clone;   /* only reset this machine, and do not change the cluster */
 	bool is_dry_run; /* stop after the checks */
-	/* Tells the user what will stop working. May be NULL. */
-	enum leave_impact (*show_effects)(const struct host *h);
+	/* Tells the user what will stop working, and returns whether that needs confirmation. May be NULL. */
+	bool (*show_effects)(const struct host *h);
 };
 
 /* Check, ask the user, and let the cluster remove this host. After success, unless r->is_dry_run, h->state is

@@ -50,9 +50,8 @@ int membership_confirm_removal(struct cluster *c, const struct dialog *d, raft_i
 	if (n > 0)
 		(void)snprintf(tokens, sizeof(tokens), ", and invalidates %zu unused token%s", n,
 		               n == 1 ? "" : "s");
-	return dialog_confirm(d, DIALOG_CONFIRM_IF_TYPED, f,
-	                      "removing node %llu also locks out host %s%s%s", ull(id), node->name,
-	                      node->is_witness ? "" : " and its mounts", tokens);
+	return dialog_confirm(d, f, "removing node %llu also locks out host %s%s%s", ull(id),
+	                      node->name, node->is_witness ? "" : " and its mounts", tokens);
 }
 
 int membership_finish_removal(struct cluster *c, const struct roster *r, raft_id id,
@@ -69,8 +68,11 @@ int membership_finish_removal(struct cluster *c, const struct roster *r, raft_id
 	rc = cluster_admin(c, NULL, &what, text);
 	if (rc == 0 || rc == -ENOENT)
 		return 0;
-	return failure_offer(f, -EIO, SHELL_LINE("raftctl", "cert", "revoke", node->name).text,
-	                     "host %s is not locked out yet: %s. To lock it out", node->name, text);
+	return failure_offer(
+	        f, -EIO,
+	        SHELL_LINE("raftctl", "cert", "revoke", shell_before_name(node->name), node->name)
+	                .text,
+	        "host %s is not locked out yet: %s. To lock it out", node->name, text);
 }
 
 /* ---- adding and promoting ---- */

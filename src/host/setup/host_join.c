@@ -37,23 +37,18 @@ static int read_token(const struct joining *j, struct rfs_err *err)
 
 /* An option that a witness cannot follow suggests that the user took the wrong token. It is not an error, because
  * scripts may give all hosts the same options. */
-static int confirm_witness(const struct host *h, struct rfs_err *err)
+static void warn_of_ignored_options(const struct host *h)
 {
 	const char *api_port = h->choices.api_port;
 	const bool has_mount = h->choices.mount != NULL;
 	const bool has_api = api_port != NULL && strcmp(api_port, "0") != 0;
 
-	if (!has_mount && !has_api)
-		return 0;
-	return host_take_answer(
-	        h,
-	        dialog_confirm(h->dialog, DIALOG_CONFIRM_IF_TYPED, NULL,
-	                       "warning: the token is for a witness, which has no files and "
-	                       "ignores %s%s%s. "
-	                       "For a full node, use a token from 'raftctl token create'",
-	                       has_mount ? "--mount" : "", has_mount && has_api ? " and " : "",
-	                       has_api ? "--api-port" : ""),
-	        err);
+	if (has_mount || has_api)
+		dialog_warn(h->dialog,
+		            "warning: the token is for a witness, which has no files and ignores "
+		            "%s%s%s. For a full node, use a token from 'raftctl token create'",
+		            has_mount ? "--mount" : "", has_mount && has_api ? " and " : "",
+		            has_api ? "--api-port" : "");
 }
 
 /* With an option for a node, the host asks for a node, and the cluster refuses that. */
@@ -85,7 +80,9 @@ static int follow_token(struct host *h, const struct host *saved, void *ctx, str
 		                   "To start over, first run: raftctl leave");
 	if (h->is_mount_only)
 		dialog_report(h->dialog, "the token allows no node, so this host only mounts");
-	return h->is_witness && saved == NULL ? confirm_witness(h, err) : 0;
+	if (h->is_witness && saved == NULL)
+		warn_of_ignored_options(h);
+	return 0;
 }
 
 /* After `raftctl recover`, the contact may refuse a host that starts with its first command. */

@@ -343,7 +343,7 @@ static void print_left_changes(const struct host *h)
 		              "cluster. To carry them over, use 'raftctl rejoin'");
 }
 
-enum leave_impact leave_print_effects(const struct host *h)
+bool leave_print_effects(const struct host *h)
 {
 	struct effects e = {.host = h, .cluster = host_connect(h, NULL)};
 	const struct survey *s =
@@ -377,12 +377,10 @@ enum leave_impact leave_print_effects(const struct host *h)
 		              "templates and clones. To keep it valid for them, add --clone");
 	print_mount(&e, s);
 	host_disconnect(h, e.cluster);
-	if (connections > 0 || e.programs.n > 0)
-		return LEAVE_AFFECTS_USERS;
-	return votes ? LEAVE_AFFECTS_MAJORITY : LEAVE_AFFECTS_NOBODY;
+	return votes || connections > 0 || e.programs.n > 0;
 }
 
-enum leave_impact leave_print_local_effects(const struct host *h)
+bool leave_print_local_effects(const struct host *h)
 {
 	struct effects e = {.host = h};
 	const bool has_node = host_has_node(h);
@@ -394,5 +392,5 @@ enum leave_impact leave_print_local_effects(const struct host *h)
 		              "node will be down",
 		              ull(h->id));
 	print_mount(&e, NULL);
-	return has_node || e.programs.n > 0 ? LEAVE_AFFECTS_USERS : LEAVE_AFFECTS_NOBODY;
+	return has_node || e.programs.n > 0;
 }

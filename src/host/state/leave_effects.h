@@ -4,18 +4,11 @@
 
 #include "host.h"
 
-enum leave_impact {
-	LEAVE_AFFECTS_NOBODY,
-	/* The cluster loses a voter or a standby, but no program uses this host's mount or its etcd API. */
-	LEAVE_AFFECTS_MAJORITY,
-	/* A program loses the mount, or its connection to the etcd API. Or, with --clone, this host's node stops but
-	 * stays a member of the cluster. */
-	LEAVE_AFFECTS_USERS,
-};
-
-/* Print what `raftctl leave` would break, as far as this host can find that out. This function changes nothing. */
-enum leave_impact leave_print_effects(const struct host *h);
+/* Print what `raftctl leave` would break, as far as this host can find that out. This function changes nothing.
+ * Returns whether others are affected: the cluster loses a voter or a standby, or a program loses the mount or its
+ * connection to the etcd API. */
+bool leave_print_effects(const struct host *h);
 /* Like leave_print_effects(), for `leave --clone`, which only changes this machine. Does not contact the cluster. */
-enum leave_impact leave_print_local_effects(const struct host *h);
+bool leave_print_local_effects(const struct host *h);
 
 #endif

@@ -69,7 +69,7 @@ int ctl_confirm_lost_rules(struct ctl *ctl, const struct access_table *t, uint64
 		if (t->rules[i].subject == subject)
 			ctl_list_rule(&rules, &t->rules[i]);
 	if (rules.len > 0)
-		status = ctl_confirm_if_typed(ctl, "%s %s also deletes its rules: %s", action, name,
+		status = ctl_confirm(ctl, "%s %s also deletes its rules: %s", action, name,
 		                              (const char *)rules.data);
 	buf_free(&rules);
 	return status;

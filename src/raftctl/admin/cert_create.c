@@ -179,7 +179,9 @@ static int create_with_token(struct creation *c)
 	is_withdrawn = host_token_withdraw(c->ctl->cluster, &listed) == 0;
 	if (status != CTL_DONE && !(is_withdrawn && remove_service(c)))
 		(void)ctl_offer_on_cluster(
-		        c->ctl, CTL_NO, SHELL_LINE("raftctl", "cert", "revoke", c->who.name),
+		        c->ctl, CTL_NO,
+		        SHELL_LINE("raftctl", "cert", "revoke", shell_before_name(c->who.name),
+		                   c->who.name),
 		        "the new key was deleted, but the cluster may still list its name. "
 		        "To free the name");
 	return status;

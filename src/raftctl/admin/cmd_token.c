@@ -317,8 +317,8 @@ static void warn_of_used_token(struct ctl *ctl, struct roster *r, const char *id
 	if (h != NULL)
 		(void)ctl_offer_on_cluster(
 		        ctl, CTL_DONE,
-		        h->role == CERT_NODE ? SHELL_LINE("raftctl", "member", "remove", h->name)
-		                             : SHELL_LINE("raftctl", "cert", "revoke", h->name),
+		        h->role == CERT_NODE ? SHELL_LINE("raftctl", "member", "remove", shell_before_name(h->name), h->name)
+		                             : SHELL_LINE("raftctl", "cert", "revoke", shell_before_name(h->name), h->name),
 		        "warning: host %s has already joined with this token, and stays in the "
 		        "cluster. To remove it",
 		        h->name);
@@ -425,5 +425,4 @@ const struct ctl_command cmd_token = {
         .options = options,
         .subcommands = &subcommands,
         .run = create_run,
-        .has_no_dash_operands = true,
 };

@@ -18,7 +18,7 @@ struct ctl_args {
 	const struct ctl_command *command; /* NULL: print the --help text of raftctl */
 	const char *operands[CTL_OPERANDS_MAX];
 	size_t n_operands;
-	size_t n_unescaped; /* the number of operands that came before "--" */
+	bool options_ended; /* by a "--" other than the one before `program` */
 	/* For a command that runs another program: that program and its arguments, ending with NULL. Otherwise NULL. */
 	char **program;
 	/* The command's own options, in the order in which they were given. A repeated option has several entries. */

@@ -1,7 +1,6 @@
 /* Turns the options for backups into plain arguments. */
 #include "backup_options.h"
 
-#include <unistd.h>
 #include "confirm.h"
 
 _Static_assert(AGE_VALUES_MAX >= CTL_GIVEN_MAX, "each --encrypt-to fits");
@@ -19,8 +18,7 @@ struct backup_request ctl_backup_request(struct ctl *ctl, const char *name,
                                          enum backup_purpose purpose)
 {
 	const struct ctl_args *args = &ctl->args;
-	const bool can_ask =
-	        !ctl_has_option(ctl, OPT_YES) && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	const bool can_ask = !ctl_has_option(ctl, OPT_YES) && ctl_can_ask(ctl);
 
 	return (struct backup_request){
 	        .name = name,

@@ -27,13 +27,6 @@ static const unsigned common_bits[sizeof(ctl_common_options) / sizeof(ctl_common
         CTL_OPTION_TLS,     CTL_OPTION_TLS,      CTL_OPTION_TIMEOUT,  CTL_OPTION_JSON,
 };
 
-const struct ctl_option *ctl_option_yes(const struct ctl_command *c)
-{
-	static const struct ctl_option yes[] = {CTL_OPTION_YES, {0}};
-
-	return option_find(c->options, OPT_YES_I_MAY_LOSE_DATA) == NULL ? yes : NULL;
-}
-
 const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i)
 {
 	const struct ctl_option *own = c != NULL ? c->options : NULL;
@@ -42,9 +35,6 @@ const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i)
 	for (const struct ctl_option *o = own; o != NULL && o->id != OPTIONS_END; o++)
 		if (i-- == 0)
 			return o;
-	if (c != NULL && c->operands_max > 0 && option_find(own, OPT_YES) == NULL &&
-	    ctl_option_yes(c) != NULL && i-- == 0)
-		return ctl_option_yes(c);
 	for (size_t k = 0; ctl_common_options[k].id != OPTIONS_END; k++)
 		if ((common_bits[k] & ignored) == 0 &&
 		    option_find(own, ctl_common_options[k].id) == NULL && i-- == 0)

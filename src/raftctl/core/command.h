@@ -11,10 +11,8 @@
 
 struct ctl;
 
-/* The option --yes, for the option list of a command that asks for confirmation. A command with operands accepts --yes
- * even without listing it, because raftctl may ask for confirmation before it treats a word such as -y as an
- * operand. */
-#define CTL_OPTION_YES OPTION_FLAG(OPT_YES, "do not ask for confirmation on a terminal")
+/* The option --yes, for the option list of a command that may need confirmation (confirm.h). */
+#define CTL_OPTION_YES OPTION_FLAG(OPT_YES, "confirm in advance; a script is never asked")
 
 /* The options that all commands share, as bits for ctl_command.ignores. */
 enum {
@@ -41,11 +39,8 @@ struct ctl_command {
 	const char *details;
 	size_t operands_min, operands_max;
 	enum operand_kind kinds[OPERAND_KINDS_MAX]; /* unless the first operand is a subcommand */
-	/* Set this if an operand must exist. A word such as -y that names nothing is then an option. */
-	operand_find_fn *find_operand;
-	bool has_no_dash_operands;                 /* a word such as -y is always an option */
-	const struct ctl_subcommands *subcommands; /* may be NULL */
-	const struct ctl_option *options;          /* the command's own options; may be NULL */
+	const struct ctl_subcommands *subcommands;  /* may be NULL */
+	const struct ctl_option *options;           /* the command's own options; may be NULL */
 	/* The CTL_OPTION_* bits of the common options that have no effect on this command. --help and completion omit
 	 * them. */
 	unsigned ignores;
@@ -83,10 +78,6 @@ extern const struct ctl_option ctl_common_options[]; /* the options that all com
 /* Returns option number `i`, counted from 0, of the command `c`, or NULL after the last one. The command's own options
  * come first, and the common ones follow. If `c` is NULL, there are only the common ones. */
 const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i);
-
-/* Returns an option list that contains only --yes, so that `c` need not list that option itself. Returns NULL if `c`
- * must not accept --yes, because it has an option such as --yes-i-may-lose-data. */
-const struct ctl_option *ctl_option_yes(const struct ctl_command *c);
 
 /* ---- help.c ---- */
 

@@ -89,29 +89,41 @@ void ctl_warn(const struct ctl *ctl, const char *fmt, ...)
 	va_end(ap);
 }
 
-static void add_if_given(struct shell_line *command, const char *option, const char *value)
+static void add_path_if_given(struct shell_line *command, const char *option, const char *path)
 {
-	if (value != NULL)
-		SHELL_ADD(command, option, value);
+	if (path != NULL)
+		SHELL_ADD(command, option, shell_path(path).text);
+}
+
+static void add_target(struct shell_line *command, const struct connection_target *to)
+{
+	char address[CONNECTION_ADDRESS_BYTES];
+
+	add_path_if_given(command, "--cluster", to->file);
+	for (const struct config_node *n = to->endpoints; n < to->endpoints + to->n_endpoints; n++) {
+		config_format_endpoint(n->host, n->port, address, sizeof(address));
+		SHELL_ADD(command, "--endpoint", address);
+	}
+	add_path_if_given(command, "--ca", to->tls.ca);
+	add_path_if_given(command, "--cert", to->tls.cert);
+	add_path_if_given(command, "--key", to->tls.key);
 }
 
 struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command)
 {
-	const struct ctl_args *args = &ctl->args;
-	char address[CONNECTION_ADDRESS_BYTES];
+	struct shell_line reordered;
 
 	if (ctl->shell != NULL) /* inside `raftctl shell`, the cluster is already selected */
 		return command;
-	add_if_given(&command, "--cluster", args->target.file);
-	for (const struct config_node *n = args->target.endpoints;
-	     n < args->target.endpoints + args->target.n_endpoints; n++) {
-		config_format_endpoint(n->host, n->port, address, sizeof(address));
-		SHELL_ADD(&command, "--endpoint", address);
+	if (!text_has_prefix(command.text, "raftctl ") || strstr(command.text, " -- ") == NULL) {
+		add_target(&command, &ctl->args.target);
+		return command;
 	}
-	add_if_given(&command, "--ca", args->target.tls.ca);
-	add_if_given(&command, "--cert", args->target.tls.cert);
-	add_if_given(&command, "--key", args->target.tls.key);
-	return command;
+	/* No option may follow "--", so the options go in front of the command's name. */
+	reordered = SHELL_LINE("raftctl");
+	add_target(&reordered, &ctl->args.target);
+	shell_line_add_syntax(&reordered, command.text + strlen("raftctl"));
+	return reordered;
 }
 
 int ctl_report(const struct ctl *ctl, struct failure *f)

@@ -48,10 +48,9 @@ bool ctl_has_option(const struct ctl *ctl, enum option_id id);
 int ctl_take_number(const struct ctl *ctl, enum option_id id, uint64_t *out);
 /* Whether only raftfs can run this command line (start/start.h). */
 bool ctl_is_delegated(const struct ctl_args *args);
-/* Run the command ctl->args.command, and return its exit code. If an operand looks like a short option, such as -y, first
- * ask the user to confirm that it is meant as an operand. Connects to the cluster if necessary, and disconnects unless
- * the shell continues. */
-int ctl_confirm_and_run(struct ctl *ctl);
+/* Run the command ctl->args.command, and return its exit code. Connects to the cluster if necessary, and disconnects
+ * unless the shell continues. */
+int ctl_run(struct ctl *ctl);
 
 /* Print "raftctl: message" on stderr, with names escaped as by text_print(). Returns `status`, so
  * that a command can return the result. */

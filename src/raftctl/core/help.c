@@ -5,6 +5,13 @@
 
 #define HELP_COLUMN 24 /* column of the descriptions */
 
+static const char rules_text[] =
+        "A word that begins with a dash is an option, unless it is a number or -. To use such\n"
+        "a word as a name or a value, write -- before it, or join it to its option with =.\n"
+        "\n"
+        "A command that needs confirmation asks only if it is typed into a shell. In a script,\n"
+        "it changes nothing and fails, unless you add --yes.\n";
+
 static const char lookup_text[] =
         "A KEY, PREFIX or DIR in the cluster may also be a path in a mount, such as\n"
         "/mnt/raft/app or ./db.conf.\n"
@@ -65,8 +72,8 @@ static void help_tool(void)
 	(void)printf("\noptions, before or after the command:\n");
 	print_options(NULL);
 	(void)printf("  --help                show this text; for one command: raftctl COMMAND "
-	             "--help\n  -h                    list only the common commands\n  --version\n\n%s\n%s",
-	             lookup_text, exits_text);
+	             "--help\n  -h                    list only the common commands\n  --version\n\n%s\n%s\n%s",
+	             rules_text, lookup_text, exits_text);
 }
 
 void ctl_help_briefly(void)

@@ -1,11 +1,9 @@
-/* Parse the command line. getopt cannot be used, because `raftctl set temperature -5` must store
- * "-5". */
+/* Parses the command line. getopt cannot be used, because `raftctl set temperature -5` must store "-5". */
 #include "parser.h"
 
 #include <errno.h>
 #include <string.h>
 #include "../../config/path_expand.h"
-#include "short_options.h"
 #include "suggest.h"
 
 struct parse {
@@ -16,28 +14,73 @@ struct parse {
 	bool implied; /* there is no command, so run the shell */
 };
 
-/* Find the option that `arg` names, as "--name" or "--name=value", or as "-l" if its name has one
- * letter. Returns NULL if `list`, which may be NULL, does not contain it. */
+#define DIGITS "0123456789"
+
+/* Whether `text` is a decimal number without a sign, such as 5, .5 or 1.5e-3. */
+static bool is_decimal(const char *text)
+{
+	size_t n_digits = strspn(text, DIGITS);
+	const char *rest = text + n_digits;
+
+	if (*rest == '.') {
+		const size_t n_decimals = strspn(rest + 1, DIGITS);
+
+		n_digits += n_decimals;
+		rest += 1 + n_decimals;
+	}
+	if (n_digits == 0)
+		return false;
+	if (*rest != 'e' && *rest != 'E')
+		return *rest == '\0';
+	rest++;
+	if (*rest == '+' || *rest == '-')
+		rest++;
+	return *rest != '\0' && rest[strspn(rest, DIGITS)] == '\0';
+}
+
+bool ctl_word_is_option(const char *word)
+{
+	return word[0] == '-' && word[1] != '\0' && !is_decimal(word + 1);
+}
+
+/* Find the option that `arg` names, as "--name" or "--name=value". Returns NULL if `list`, which may be NULL, does not
+ * contain it. */
 static const struct ctl_option *find_option(const struct ctl_option *list, const char *arg)
 {
 	for (; list != NULL && list->id != OPTIONS_END; list++) {
 		const char *name = option_name(list->id);
-		size_t n = strlen(name), dashes = n > 1 ? 2 : 1;
+		const size_t n = strlen(name);
 
-		if (strncmp(arg, "--", dashes) == 0 && strncmp(arg + dashes, name, n) == 0 &&
-		    (arg[dashes + n] == '\0' || (n > 1 && arg[dashes + n] == '=')))
+		if (n > 1 && strncmp(arg, "--", 2) == 0 && strncmp(arg + 2, name, n) == 0 &&
+		    (arg[2 + n] == '\0' || arg[2 + n] == '='))
 			return list;
 	}
 	return NULL;
 }
 
-/* Whether `arg` is an option, and not a value such as "-" or "-5". */
-static bool is_option(const struct parse *p, const char *arg)
+static const struct ctl_option *find_letter(const struct ctl_option *list, char letter)
 {
-	const struct ctl_command *command = p->a->command;
+	for (; list != NULL && list->id != OPTIONS_END; list++)
+		if (option_letter(list->id) == letter)
+			return list;
+	return NULL;
+}
 
-	return strncmp(arg, "--", 2) == 0 || (p->implied && arg[0] == '-' && arg[1] != '\0') ||
-	       (command != NULL && find_option(command->options, arg) != NULL);
+static const struct ctl_option *get_own_options(const struct parse *p)
+{
+	return p->a->command != NULL ? p->a->command->options : NULL;
+}
+
+/* A command that never asks accepts --yes too, so that a script can pass it to every command. The exception is a command
+ * for which --yes is not enough. */
+static const struct ctl_option *get_unlisted_options(const struct parse *p)
+{
+	static const struct ctl_option yes[] = {CTL_OPTION_YES, {0}};
+
+	if (p->a->command == NULL || p->implied ||
+	    option_find(get_own_options(p), OPT_YES_I_MAY_LOSE_DATA) != NULL)
+		return NULL;
+	return yes;
 }
 
 /* Find the command, which is the first argument that is neither an option nor the value of one.
@@ -52,26 +95,32 @@ static int find_command(const struct parse *p)
 			return i + 1 < p->argc ? i + 1 : 0;
 		if (o != NULL && o->type != VALUE_NONE && strchr(arg, '=') == NULL)
 			i++;
-		if (o == NULL && arg[0] != '-')
+		if (!ctl_word_is_option(arg))
 			return i;
 	}
 	return 0;
 }
 
-/* Get the value of the option argv[*i]: the text after its '=', or the next argument. */
+/* Get the value of the option `o` in argv[*i]. That is `joined`, which is the rest of that word, or else the next word. */
 static int get_option_value(const struct parse *p, int *i, const struct ctl_option *o,
-                            const char **value)
+                            const char *joined, const char **value)
 {
-	const char *arg = p->argv[*i], *equals = strchr(arg, '=');
+	const char *dashes = option_dashes(o->id), *name = option_name(o->id);
 
 	*value = "";
-	if (o->type == VALUE_NONE && equals == NULL)
+	if (o->type == VALUE_NONE && joined == NULL)
 		return 0;
 	if (o->type == VALUE_NONE && o->placeholder == NULL)
-		return rfs_err_set(p->err, -EINVAL, "--%s takes no value", option_name(o->id));
-	if (equals == NULL && *i + 1 == p->argc)
-		return rfs_err_set(p->err, -EINVAL, "%s needs a value", arg);
-	*value = equals != NULL ? equals + 1 : p->argv[++*i];
+		return rfs_err_set(p->err, -EINVAL, "%s%s takes no value", dashes, name);
+	if (joined == NULL && *i + 1 == p->argc)
+		return rfs_err_set(p->err, -EINVAL, "%s%s needs a value", dashes, name);
+	if (joined == NULL && ctl_word_is_option(p->argv[*i + 1]))
+		return rfs_err_set(p->err, -EINVAL,
+		                   "%s%s needs a value, but %s is an option. To use it as the value, "
+		                   "write %s%s%s%s",
+		                   dashes, name, p->argv[*i + 1], dashes, name,
+		                   name[1] != '\0' ? "=" : "", p->argv[*i + 1]);
+	*value = joined != NULL ? joined : p->argv[++*i];
 	if (o->type == VALUE_PATH)
 		*value = path_expand_argument(*value);
 	return 0;
@@ -121,14 +170,12 @@ static int refuse_option(const struct parse *p, const char *arg)
 {
 	const struct ctl_command *c = p->implied ? NULL : p->a->command;
 	char hint[SUGGESTION_BYTES];
-	bool has_hint = suggest_option(c, arg, hint)[0] != '\0';
+	const bool has_hint = suggest_option(c, arg, hint)[0] != '\0';
 
-	return rfs_err_set(p->err, -EINVAL, "%s%sunknown option %s%s%s", c != NULL ? c->name : "",
-	                   c != NULL ? ": " : "", arg,
-	                   has_hint    ? ". "
-	                   : c != NULL ? " (to use it as a value, write -- before it)"
-	                               : "",
-	                   hint);
+	return rfs_err_set(p->err, -EINVAL,
+	                   "%s%sunknown option %s. %s%sIf it is a name or a value, write -- before it",
+	                   c != NULL ? c->name : "", c != NULL ? ": " : "", arg, hint,
+	                   has_hint ? " " : "");
 }
 
 static int refuse_command(const char *word, struct rfs_err *err)
@@ -140,73 +187,98 @@ static int refuse_command(const char *word, struct rfs_err *err)
 	                   hint);
 }
 
-static int parse_option(const struct parse *p, int *i)
+static int add_own_option(const struct parse *p, int *i, const struct ctl_option *o,
+                          const char *joined)
 {
-	const struct ctl_command *command = p->a->command;
-	const struct ctl_option *own = command != NULL ? command->options : NULL;
-	const char *arg = p->argv[*i], *value;
-	const struct ctl_option *o = find_option(ctl_common_options, arg);
-	int rc;
+	struct ctl_given *given;
 
-	if (o != NULL && find_option(own, arg) == NULL) { /* restore has its own --data-dir */
-		rc = get_option_value(p, i, o, &value);
-		return rc != 0 ? rc : set_common_option(p, o, value);
-	}
-	o = find_option(own, arg);
-	if (o == NULL && command != NULL && !p->implied)
-		o = find_option(ctl_option_yes(command), arg);
-	if (o == NULL)
-		return refuse_option(p, arg);
 	if (p->a->n_given == CTL_GIVEN_MAX)
 		return rfs_err_set(p->err, -EINVAL, "too many options");
-	rc = get_option_value(p, i, o, &value);
-	p->a->given[p->a->n_given++] = (struct ctl_given){o, value};
+	given = &p->a->given[p->a->n_given++];
+	given->option = o;
+	return get_option_value(p, i, o, joined, &given->value);
+}
+
+static int parse_long_option(const struct parse *p, int *i)
+{
+	const char *arg = p->argv[*i], *equals = strchr(arg, '='), *value;
+	const char *joined = equals != NULL ? equals + 1 : NULL;
+	const struct ctl_option *o = find_option(get_own_options(p), arg);
+	int rc;
+
+	/* The command's own options come first, because restore has its own --data-dir. */
+	if (o == NULL)
+		o = find_option(get_unlisted_options(p), arg);
+	if (o != NULL)
+		return add_own_option(p, i, o, joined);
+	o = find_option(ctl_common_options, arg);
+	if (o == NULL)
+		return refuse_option(p, arg);
+	rc = get_option_value(p, i, o, joined, &value);
+	return rc != 0 ? rc : set_common_option(p, o, value);
+}
+
+/* Parse a word such as -y, -ry or -pn3. An option with a value ends the letters. */
+static int parse_letters(const struct parse *p, int *i)
+{
+	const char *arg = p->argv[*i];
+	int rc = 0;
+
+	if (strcmp(arg, "-h") == 0) {
+		p->a->help = p->a->brief_help = true;
+		return 0;
+	}
+	for (const char *at = arg + 1; *at != '\0' && rc == 0; at++) {
+		const struct ctl_option *o = find_letter(get_own_options(p), *at);
+
+		if (o == NULL)
+			o = find_letter(get_unlisted_options(p), *at);
+		if (o == NULL)
+			return refuse_option(p, arg);
+		if (o->type != VALUE_NONE)
+			return add_own_option(p, i, o, at[1] != '\0' ? at + 1 : NULL);
+		rc = add_own_option(p, i, o, NULL);
+	}
 	return rc;
 }
 
-/* A subcommand takes a program only after an operand of its own. */
-static bool can_program_follow(const struct ctl_args *a)
+/* Whether the "--" in argv[i] begins the program that the command runs, instead of only ending the options. */
+static bool begins_program(const struct parse *p, int i)
 {
-	const struct ctl_subcommand *sub = ctl_find_subcommand(a);
+	const struct ctl_args *a = p->a;
+	const struct ctl_subcommand *sub;
 
-	return sub == NULL || (sub->takes_program && a->n_operands > 1);
-}
-
-static bool begins_program(const struct ctl_args *a, const char *arg)
-{
-	return a->command != NULL && a->command->takes_program && a->n_operands > 0 &&
-	       strcmp(arg, "--") == 0 && can_program_follow(a);
-}
-
-static void add_operand(struct ctl_args *a, const char *arg, bool options_ended)
-{
-	a->n_unescaped += !options_ended;
-	a->operands[a->n_operands++] = arg;
+	if (a->command == NULL || !a->command->takes_program || a->n_operands == 0)
+		return false;
+	sub = ctl_find_subcommand(a);
+	if (sub != NULL) /* a subcommand takes a program only after an operand of its own */
+		return sub->takes_program && a->n_operands > 1;
+	/* `hold KEY -- -x` holds the value -x. But `hold KEY -- nginx` lacks its value, and must fail. */
+	return a->n_operands >= a->command->operands_min || i + 1 == p->argc ||
+	       p->argv[i + 1][0] != '-';
 }
 
 static int parse_arguments(const struct parse *p, int command_at)
 {
 	struct ctl_args *a = p->a;
-	bool options_ended = false;
 	int rc = 0;
 
 	for (int i = 1; i < p->argc && rc == 0 && a->program == NULL; i++) {
 		const char *arg = p->argv[i];
+		const bool is_separator = strcmp(arg, "--") == 0;
 
 		if (i == command_at)
 			continue;
-		if (begins_program(a, arg))
+		if (is_separator && begins_program(p, i))
 			a->program = &p->argv[i + 1];
-		else if (!options_ended && strcmp(arg, "--") == 0)
-			options_ended = true;
-		else if (!options_ended && strcmp(arg, "-h") == 0 && a->n_operands == 0)
-			a->help = a->brief_help = true;
-		else if (!options_ended && is_option(p, arg))
-			rc = parse_option(p, &i);
+		else if (is_separator && !a->options_ended)
+			a->options_ended = true;
+		else if (!a->options_ended && ctl_word_is_option(arg))
+			rc = arg[1] == '-' ? parse_long_option(p, &i) : parse_letters(p, &i);
 		else if (a->n_operands == CTL_OPERANDS_MAX)
 			rc = rfs_err_set(p->err, -EINVAL, "too many arguments");
 		else
-			add_operand(a, arg, options_ended);
+			a->operands[a->n_operands++] = arg;
 	}
 	return rc;
 }
@@ -249,8 +321,6 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 	if (a->command == NULL && strcmp(argv[at], "help") != 0)
 		return refuse_command(argv[at], err);
 	rc = parse_arguments(&p, at);
-	if (rc == 0 && a->command != NULL && (a->help || !short_options_fit_as_names(a)))
-		short_options_take(a);
 	if (a->target.file == NULL)
 		a->target.file = a->target.data_dir; /* config_find() also accepts a directory */
 	if (rc == 0 && a->command == NULL)

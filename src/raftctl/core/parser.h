@@ -4,8 +4,10 @@
 
 #include "args.h"
 
-/* Parse the command line. Options may precede or follow the command, and "--" ends them. Words such as "-" and "-5" are
- * operands. A word such as "-y" can be an option or an operand (short_options.h). `a` points into argv. Error:
+/* Whether `word` is an option, unless it follows "--". That is every word that begins with a dash, except "-" and a
+ * number such as "-5". */
+bool ctl_word_is_option(const char *word);
+/* Parse the command line. Options may precede or follow the command, and "--" ends them. `a` points into argv. Error:
  * -EINVAL. */
 int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);
 

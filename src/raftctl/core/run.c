@@ -1,7 +1,5 @@
 /* Sets up a struct ctl, and runs its command. */
-#include <ctype.h>
 #include <stdlib.h>
-#include <unistd.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/time_zone.h"
@@ -9,7 +7,6 @@
 #include "confirm.h"
 #include "json_text.h"
 #include "mistakes.h"
-#include "short_options.h"
 #include "suggest.h"
 #include "terminal.h"
 
@@ -22,7 +19,7 @@ __attribute__((format(printf, 3, 0))) static bool show_dialog(void *ctl, enum di
 		return true;
 	}
 	ctl_vprint_notice(ctl, fmt, ap);
-	return kind == DIALOG_WARNING || ctl_may_continue(ctl, kind);
+	return kind == DIALOG_WARNING || ctl_user_agrees(ctl, "Continue?");
 }
 
 void ctl_init(struct ctl *ctl)
@@ -122,36 +119,10 @@ static int run_command(struct ctl *ctl)
 	return status;
 }
 
-static int confirm_operand(struct ctl *ctl, size_t i)
-{
-	const struct ctl_args *a = &ctl->args;
-	const struct ctl_option *o = short_option_at(a, i);
-	const char *word = a->operands[i];
-	const bool is_value = i < OPERAND_KINDS_MAX && a->command->kinds[i] == OPERAND_VALUE;
-
-	if (o != NULL && (!is_value || isatty(STDERR_FILENO)))
-		return ctl_confirm_if_typed(
-		        ctl,
-		        "%s is treated as a %s here, not as an option. If that is intended, put -- "
-		        "before it. For the option, use %s%s%s%s",
-		        word, is_value ? "value" : "name", option_dashes(o->id), option_name(o->id),
-		        o->type != VALUE_NONE ? " " : "", o->type != VALUE_NONE ? word + 2 : "");
-	if (is_value || word[0] != '-' || !isalpha((unsigned char)word[1]))
-		return CTL_DONE;
-	return ctl_confirm_if_typed(ctl,
-	                            "%s is not an option of %s, so it is treated as a name. If "
-	                            "that is intended, put -- before it",
-	                            word, a->command->name);
-}
-
-int ctl_confirm_and_run(struct ctl *ctl)
+int ctl_run(struct ctl *ctl)
 {
 	int status = choose_message_width(ctl);
 
-	if (status == CTL_DONE)
-		status = short_options_settle(ctl);
-	for (size_t i = 0; status == CTL_DONE && i < ctl->args.n_unescaped; i++)
-		status = confirm_operand(ctl, i);
 	if (status == CTL_DONE)
 		status = run_command(ctl);
 	if (ctl_json_take_failure())

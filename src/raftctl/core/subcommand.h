@@ -24,7 +24,6 @@ struct ctl_subcommand {
 	int (*run)(struct ctl *ctl);       /* returns an exit code; NULL: as for the command */
 	size_t operands_min, operands_max; /* after the name */
 	enum operand_kind kinds[OPERAND_KINDS_MAX];
-	operand_find_fn *find_operand;
 	/* The options that need this subcommand, or another one that lists them too. May be NULL. */
 	const enum option_id *options;
 	bool owns_all_options; /* all options of the command but --yes need this subcommand */

@@ -7,6 +7,7 @@ static const struct ctl_option options[] = {
         AGE_OPTION_ENCRYPT_TO,
         OPTION_FLAG(OPT_WITHOUT_MAJORITY, "back up the running node that has the most changes"),
         OPTION_PATH(OPT_FROM_DATA, "DIR", "back up the data directory of a stopped node"),
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -26,9 +27,9 @@ static const char details[] =
         "\n"
         "FILE appears only when it is complete and checked. If a node fails during the backup,\n"
         "the command starts again with another node. It cannot do that with standard output.\n"
-        "When run interactively, the command asks before it replaces FILE. If the cluster runs\n"
-        "a newer release, the command may be able to check only the checksums. It then keeps\n"
-        "FILE, prints a warning, and exits with 0.\n"
+        "An earlier backup in FILE is replaced. Replacing any other contents needs confirmation.\n"
+        "If the cluster runs a newer release, the command may be able to check only the\n"
+        "checksums. It then keeps FILE, prints a warning, and exits with 0.\n"
         "\n"
         "--encrypt-to may be repeated. It needs the program age; 'age -d' decrypts the file.\n"
         "\n"

@@ -2,7 +2,6 @@
  * directory or tar file, and back. */
 #include "../core/command.h"
 #include "../core/confirm.h"
-#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 
 static const char export_details[] =
@@ -46,10 +45,9 @@ static const char import_details[] =
         "file changes nothing, because it is checked first. For that, input from a pipe is\n"
         "copied to /tmp.\n"
         "\n"
-        "Existing files are replaced. The command first says how many, and asks for\n"
-        "confirmation when run interactively. A directory is never replaced by a file. Each\n"
-        "file appears atomically, but the tree as a whole does not. After an interruption, run\n"
-        "the command again.\n"
+        "Existing files are replaced. The command first says how many, and needs confirmation. A\n"
+        "directory is never replaced by a file. Each file appears atomically, but the tree as a\n"
+        "whole does not. After an interruption, run the command again.\n"
         "\n"
         "Exit codes: 0 done; 1 cannot read, or cannot create a file; 2 wrong usage; 3 no\n"
         "response from a majority in time; 4 permission denied.\n";
@@ -72,7 +70,6 @@ const struct ctl_command cmd_export = {
         .operands_min = 1,
         .operands_max = 2,
         .kinds = {OPERAND_FILE, OPERAND_KEY},
-        .find_operand = operand_find_key,
 };
 
 const struct ctl_command cmd_import = {
@@ -85,5 +82,4 @@ const struct ctl_command cmd_import = {
         .operands_max = 2,
         .leaves_session_empty = true,
         .kinds = {OPERAND_FILE, OPERAND_KEY},
-        .find_operand = operand_find_file,
 };

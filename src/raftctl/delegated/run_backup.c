@@ -3,7 +3,9 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../../base/files.h"
 #include "../../base/fsdir.h"
+#include "../../datadir/backup_file.h"
 #include "../core/backup_options.h"
 #include "../core/confirm.h"
 #include "../core/failed.h"
@@ -78,16 +80,34 @@ static int choose_source(struct ctl *ctl, struct backup_source *from)
 	return status;
 }
 
-/* Ask before an existing file is replaced, but only on a terminal. Scripts replace their backups on purpose, and cron
- * would send an email for each notice. */
-static int confirm_overwriting(struct ctl *ctl, const char *path)
+/* An encrypted file counts as a backup only if the new backup is encrypted too, because its contents are unknown. */
+static bool is_earlier_backup(const char *path, bool encrypts)
+{
+	char head[AGE_HEAD_BYTES];
+	const ssize_t n = files_read_start(path, head, sizeof(head));
+	struct backup_info info;
+	bool is_backup;
+	FILE *f;
+
+	if (n > 0 && age_is_encrypted(head, (size_t)n))
+		return encrypts;
+	f = fopen(path, "re");
+	if (f == NULL)
+		return false;
+	is_backup = backup_read_head(f, &info);
+	(void)fclose(f);
+	return is_backup;
+}
+
+/* Replacing the previous backup is the normal job of a script. Any other file needs confirmation. */
+static int confirm_overwriting(struct ctl *ctl, const char *path, bool encrypts)
 {
 	struct stat st;
 
-	if (!isatty(STDERR_FILENO) || strcmp(path, "-") == 0 || lstat(path, &st) != 0 ||
-	    S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size == 0))
+	if (strcmp(path, "-") == 0 || stat(path, &st) != 0 || !S_ISREG(st.st_mode) ||
+	    st.st_size == 0 || fsdir_names_open_file(path) || is_earlier_backup(path, encrypts))
 		return CTL_DONE;
-	return ctl_confirm_if_typed(ctl, "%s exists, and the new backup will replace it", path);
+	return ctl_confirm(ctl, "%s is not a backup, and the new backup will replace it", path);
 }
 
 static int make_backup(struct ctl *ctl, const struct buf *recipients)
@@ -100,7 +120,7 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 	                             .with_history = ctl_has_option(ctl, OPT_WITH_HISTORY)};
 	struct rfs_err err = {0};
 	struct stat st;
-	int status = confirm_overwriting(ctl, path);
+	int status = confirm_overwriting(ctl, path, recipients->len > 0);
 
 	if (status != CTL_DONE || (status = choose_source(ctl, &from)) != CTL_DONE)
 		return status;

@@ -113,6 +113,14 @@ static int use_copy(struct ctl *ctl, struct private_copy *copy, unsigned problem
 	return problems == 0 ? status : CTL_NO;
 }
 
+/* In `drill -- ./check.sh`, the user means a program, but the parser finds a DIR. */
+static bool lacks_dir_or_program(const struct ctl_args *a)
+{
+	if (a->program != NULL)
+		return a->program[0] == NULL;
+	return a->options_ended && a->n_operands > 0 && a->operands[0][0] != '-';
+}
+
 int run_drill(struct ctl *ctl)
 {
 	const struct survey_node *standby;
@@ -123,8 +131,7 @@ int run_drill(struct ctl *ctl)
 
 	if (ctl->args.json)
 		return ctl_usage_error(ctl, "drill does not work with --json", NULL);
-	if (ctl->args.n_unescaped < ctl->args.n_operands ||
-	    (ctl->args.program != NULL && ctl->args.program[0] == NULL))
+	if (lacks_dir_or_program(&ctl->args))
 		return ctl_usage_error(
 		        ctl, "specify DIR before --, and the command to run after --", NULL);
 	standby = readiness_choose_standby(ctl->cluster, &err);

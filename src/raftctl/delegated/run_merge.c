@@ -32,12 +32,11 @@ static int show_and_confirm(struct ctl *ctl, const struct merge_run *r)
 		return CTL_DONE;
 	if (r->merge.trees.n_steps > 0)
 		return ctl_confirm(ctl, "files to copy: %zu; to remove: %zu", n.copied, n.removed);
-	return n.restricted > 0
-	               ? ctl_confirm_if_typed(ctl,
+	return n.restricted > 0 ? ctl_confirm(ctl,
 	                                      "number of access restrictions that the merge will "
 	                                      "copy from the backup to the cluster: %zu",
 	                                      n.restricted)
-	               : CTL_DONE;
+	                        : CTL_DONE;
 }
 
 static int report_conflicts(struct ctl *ctl, const struct merge_run *r)

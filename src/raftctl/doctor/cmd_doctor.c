@@ -10,7 +10,7 @@ static struct shell_line own_command(const struct ctl_args *args)
 	struct ctl others = {.args = *args};
 
 	if (args->target.data_dir != NULL)
-		SHELL_ADD(&command, "--data-dir", args->target.data_dir);
+		SHELL_ADD(&command, "--data-dir", shell_path(args->target.data_dir).text);
 	if (args->target.file == args->target.data_dir)
 		others.args.target.file = NULL;
 	return ctl_on_same_cluster(&others, command);

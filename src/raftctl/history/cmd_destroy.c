@@ -278,7 +278,7 @@ static int take_arguments(struct destroy_command *d, size_t operand)
 
 static bool is_confirmed(const struct destroy_command *d)
 {
-	if (ctl_has_option(d->ctl, OPT_YES) || !isatty(STDIN_FILENO))
+	if (ctl_has_option(d->ctl, OPT_YES))
 		return true;
 	print_other_names(stderr, d);
 	if (has_found_nothing(&d->f)) {
@@ -288,10 +288,10 @@ static bool is_confirmed(const struct destroy_command *d)
 		return ctl_user_agrees(d->ctl,
 		                       "Scrub previously deleted values from the disks anyway?");
 	}
-	text_print(stderr, "Destroy %s of %s (files: %zu)? ",
+	text_print(stderr, "This destroys %s of %s (files: %zu), and cannot be undone.\n",
 	           d->f.deletes_key ? "the current value and all old values" : "all old values",
 	           sentence_name(d->shown).text, d->f.inodes.n);
-	return ctl_user_agrees(d->ctl, "This cannot be undone.");
+	return ctl_user_agrees(d->ctl, "Continue?");
 }
 
 static int destroy_values(struct destroy_command *d)
@@ -364,7 +364,7 @@ static const char details[] =
         "and rewrites its database. This also works if KEY was deleted earlier, or if the\n"
         "history is off. 'raftctl history forget' does the same, but keeps the current value.\n"
         "Both need the role admin. They warn if they find nothing, or if KEY is a symbolic link,\n"
-        "whose target is not destroyed.\n"
+        "whose target is not destroyed. Both need confirmation.\n"
         "\n"
         "The command lists other names of the same files. It also destroys deleted temporary,\n"
         "swap and backup files that tools made of KEY. Copies that are uncertain or still exist\n"
@@ -379,8 +379,9 @@ static const char details[] =
         "kept_names, former_names, destroyed_copies, possible_copies, nodes, beyond_reach,\n"
         "found and former_backup_dirs.\n"
         "\n"
-        "Exit codes: 0 all nodes have scrubbed their disks; 1 a node has not, or KEY is a\n"
-        "directory; 2 wrong usage; 3 no response from a majority in time; 4 permission denied.\n";
+        "Exit codes: 0 all nodes have scrubbed their disks; 1 a node has not, KEY is a\n"
+        "directory, or not confirmed; 2 wrong usage; 3 no response from a majority in time;\n"
+        "4 permission denied.\n";
 
 const struct ctl_command cmd_destroy = {
         .name = "destroy",

@@ -5,7 +5,6 @@
 #include "../../model/shown.h"
 #include "../core/failed.h"
 #include "../core/layout.h"
-#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "print.h"
@@ -247,5 +246,4 @@ const struct ctl_command cmd_diff = {
         .options = options,
         .run = diff_run,
         .kinds = {OPERAND_KEY},
-        .find_operand = operand_find_key,
 };

@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include "../../history/settings.h"
 #include "../../status/history_loss.h"
+#include "../core/confirm.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../keys/calls/condition.h"
@@ -31,10 +32,9 @@ static int set_limits(struct ctl *ctl)
 	return ctl_finish_change(ctl, "history", 0, &result, NULL);
 }
 
-/* Ask on the terminal whether the whole history may be deleted. Returns an exit code. */
+/* Ask whether the whole history may be deleted. Returns an exit code. */
 static int confirm_deletion(struct ctl *ctl)
 {
-	char answer[64] = "";
 	struct past_status st;
 	const int rc = cluster_history_status(ctl->cluster, &st);
 
@@ -42,16 +42,10 @@ static int confirm_deletion(struct ctl *ctl)
 		return ctl_past_failed(ctl, "history", rc, false);
 	if (st.mode == PAST_OFF || ctl_has_option(ctl, OPT_YES))
 		return CTL_DONE;
-	ctl_warn(ctl, "this deletes the whole history since %s and %s, and cannot be undone",
-	         shown_local_date(st.oldest_ns).text,
-	         text_count(st.n_names, "snapshot", "snapshots").text);
-	if (!isatty(STDIN_FILENO))
-		return ctl_error(ctl, CTL_USAGE, "to confirm, run: raftctl history off --yes");
-	(void)fputs("Type yes to continue: ", stderr);
-	if (connection_read(ctl->connection, STDIN_FILENO, answer, sizeof(answer) - 1) > 0 &&
-	    strcmp(answer, "yes\n") == 0)
-		return CTL_DONE;
-	return ctl_error(ctl, CTL_NO, "nothing was changed");
+	return ctl_confirm(ctl,
+	                   "this deletes the whole history since %s and %s, and cannot be undone",
+	                   shown_local_date(st.oldest_ns).text,
+	                   text_count(st.n_names, "snapshot", "snapshots").text);
 }
 
 static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
@@ -252,7 +246,7 @@ static const struct ctl_option options[] = {
         OPTION_AMOUNT(OPT_BYTES, "N", PAST_BYTES_MIN, PAST_BYTES_MAX,
                       "set: maximum size of the history, such as 1G (default: 256M)"),
         CTL_OPTIONS_DESTROY,
-        OPTION_FLAG(OPT_YES, "do not ask before deleting"),
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -272,9 +266,9 @@ static const char details[] =
         "  set             change the limits; if exceeded, the oldest changes are dropped\n"
         "  forget KEY      destroy the old values of KEY, as 'raftctl destroy' does\n"
         "\n"
-        "The units of TIME are s, m (minutes), h, d, w, mo (30 days) and y. When run\n"
-        "interactively, the command asks before it deletes versions, drops contents from\n"
-        "snapshots, or shortens TIME to less than a day.\n"
+        "The units of TIME are s, m (minutes), h, d, w, mo (30 days) and y. The command needs\n"
+        "confirmation before it deletes versions, drops contents from snapshots, or shortens\n"
+        "TIME to less than a day.\n"
         "\n"
         "Only admins can rename or remove a directory with its own mode. Files cannot be renamed\n"
         "or linked into or out of it (EXDEV); mv copies them instead.\n"

@@ -9,7 +9,6 @@
 #include "../../base/units.h"
 #include "../core/failed.h"
 #include "../core/layout.h"
-#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "print.h"
@@ -336,5 +335,4 @@ const struct ctl_command cmd_log = {
         .options = options,
         .run = log_run,
         .kinds = {OPERAND_KEY},
-        .find_operand = operand_find_key,
 };

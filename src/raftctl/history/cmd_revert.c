@@ -3,7 +3,6 @@
 #include "../../cluster/local/mount_path.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
-#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "restore.h"
@@ -80,8 +79,8 @@ static int confirm_whole_tree(struct ctl *ctl)
 		return CTL_DONE;
 	if (mount_path_begin(&here, ctl->cluster, ".") && mount_path_finish(&here, &ignored) == 0 &&
 	    here.key[0] != '\0')
-		status = ctl_confirm_if_typed(ctl, "this reverts the whole tree. To revert only "
-		                                   "the current directory, run: raftctl revert .");
+		status = ctl_confirm(ctl, "this reverts the whole tree. To revert only "
+		                          "the current directory, run: raftctl revert .");
 	mount_path_end(&here);
 	return status;
 }
@@ -136,13 +135,14 @@ static const char details[] =
         "Restores DIR, or a single file, to its state at POINT: names, contents, modes, owners,\n"
         "mtimes, extended attributes and links. Newer files are removed. Without DIR, the whole\n"
         "tree is reverted. Files that are owned by a session or have a time to live are left\n"
-        "alone. When run interactively, revert asks before it removes over half of the files.\n"
+        "alone. revert needs confirmation if it warns of a risk, for example before it removes\n"
+        "over half of the files.\n"
         "\n"
         "A revert is a new change: 'raftctl log' shows it, and it can be undone. It fails if\n"
         "another client changes one of the files while it runs. It is atomic up to 75,000 steps\n"
-        "and 64 MiB. A larger revert asks first and takes a snapshot; if it is interrupted, run\n"
-        "it again. If another program holds an exclusive lock on a file that must be written,\n"
-        "revert waits up to 3 s and then fails.\n"
+        "and 64 MiB. A larger revert needs confirmation and takes a snapshot; if it is\n"
+        "interrupted, run it again. If another program holds an exclusive lock on a file that\n"
+        "must be written, revert waits up to 3 s and then fails.\n"
         "\n"
         "With --json, revert prints the same object as 'raftctl undo', without history_off.\n"
         "\n"
@@ -160,5 +160,4 @@ const struct ctl_command cmd_revert = {
         .run = revert_run,
         .leaves_session_empty = true,
         .kinds = {OPERAND_KEY},
-        .find_operand = operand_find_key,
 };

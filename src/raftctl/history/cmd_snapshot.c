@@ -139,5 +139,4 @@ const struct ctl_command cmd_snapshot = {
         .operands_max = 2,
         .subcommands = &subcommands,
         .leaves_session_empty = true,
-        .has_no_dash_operands = true,
 };

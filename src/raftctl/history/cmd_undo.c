@@ -11,7 +11,6 @@
 #include "../../model/shown.h"
 #include "../core/offer.h"
 #include "../core/typed.h"
-#include "../keys/calls/operands.h"
 #include "../keys/calls/take_key.h"
 #include "keyboard.h"
 #include "restore.h"
@@ -153,10 +152,9 @@ static int choose_extent(struct restoring *r)
 	undo_find_neighbours(&r->u, &f);
 	(void)ctl_report(r->ctl, &f);
 	if (r->u.is_of_job && r->ask == NULL && r->u.plan.user.can_ask)
-		r->u.is_job = ctl_agrees_if_typed(
-		        r->ctl, false,
-		        "It was part of a script or loop. Undo the whole job instead of "
-		        "only this command?");
+		r->u.is_job = ctl_user_agrees(r->ctl,
+		                              "It was part of a script or loop. Undo the whole job "
+		                              "instead of only this command?");
 	if (r->u.is_job && undo_widen_to_job(&r->u) == 0)
 		ctl_warn(r->ctl, "the job ran %zu command%s, from %s to %s", g->choice.n,
 		         g->choice.n == 1 ? "" : "s", shown_local_date(g->span.first_ns).text,
@@ -378,14 +376,8 @@ static int undo_key(struct restoring *r, const char *key)
 
 	if (undo_find_interrupted(&r->u, key) != 0)
 		return restoring_report(r);
-	if (r->u.number != 0 || ctl->args.json || ctl_is_decided(ctl))
+	if (r->u.number != 0 || ctl->args.json || ctl_is_decided(ctl) || !has_person(ctl))
 		return undo_at_key(r, key, NULL);
-	/* A script that has a terminal does not get the menu. But release 1.1.0 showed the menu to such scripts, so a
-	 * script may send "no" to it. Honour that answer. */
-	if (!has_person(ctl))
-		return tcgetpgrp(STDIN_FILENO) == getpid() && ctl_script_has_refused(ctl)
-		               ? ctl_error(ctl, CTL_NO, "nothing was changed")
-		               : undo_at_key(r, key, NULL);
 	(void)progress_end(&r->progress);
 	return undo_by_menu(ctl, key);
 }
@@ -441,7 +433,9 @@ static const char details[] =
         "with a slash: /1207.\n"
         "\n"
         "When run interactively with KEY, it first lists the recent commands there, and shows\n"
-        "what it will do. Press y to confirm, or a digit to choose another command.\n"
+        "what it will do. Press y to confirm, or a digit to choose another command. A script\n"
+        "gets no list. It needs --yes if undo warns of a risk, for example of lost contents, a\n"
+        "lock, or a command of another user.\n"
         "\n"
         "A job is a series of commands from one terminal, script or service with no pause of\n"
         "2 s. If the command was part of a job, undo offers to undo all of it, as --job does.\n"
@@ -457,8 +451,8 @@ static const char details[] =
         "If another program holds an exclusive lock on a file that must be written, undo waits\n"
         "up to 3 s and then fails.\n"
         "\n"
-        "An undo is atomic up to 75,000 steps and 64 MiB. A larger undo asks first and takes a\n"
-        "snapshot; if it is interrupted, run it again.\n"
+        "An undo is atomic up to 75,000 steps and 64 MiB. A larger undo needs confirmation and\n"
+        "takes a snapshot; if it is interrupted, run it again.\n"
         "\n"
         "With --json: an object with done, point (the restored one), atomic, index (of the\n"
         "undo), snapshot, by (who ran the command), and lists. Each of the steps has key, and\n"
@@ -481,5 +475,4 @@ const struct ctl_command cmd_undo = {
         .run = undo_command,
         .leaves_session_empty = true,
         .kinds = {OPERAND_KEY},
-        .find_operand = operand_find_key,
 };

@@ -53,29 +53,31 @@ bool ctl_is_decided(const struct ctl *ctl)
 
 static bool can_ask(const struct ctl *ctl)
 {
-	return !ctl_is_decided(ctl) && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	return !ctl_is_decided(ctl) && ctl_can_ask(ctl);
+}
+
+/* Standard input has delivered the command's data, so the answer must come from the terminal itself. */
+static void reopen_terminal(void)
+{
+	const int tty = open("/dev/tty", O_RDONLY | O_CLOEXEC);
+
+	if (tty < 0)
+		return;
+	(void)dup2(tty, STDIN_FILENO);
+	(void)close(tty);
 }
 
 static int confirm_risks(void *ctx, const struct plan *plan, struct failure *f)
 {
 	struct ctl *ctl = ctx;
-	const bool reopens = plan->must_ask && plan->has_used_stdin && ctl->shell == NULL;
-	const int tty = reopens ? open("/dev/tty", O_RDONLY | O_CLOEXEC) : -1;
-	bool agrees;
 
-	if (tty >= 0) {
-		(void)dup2(tty, STDIN_FILENO);
-		(void)close(tty);
-	}
-	if (plan->needs_force && !ctl_is_decided(ctl) && !can_ask(ctl))
-		return failure_set(f, -ECANCELED, "nothing was changed. To continue, add --force");
-	if (!plan->must_ask || !can_ask(ctl))
+	if (!plan->must_ask || ctl_is_decided(ctl))
 		return 0;
-	if (plan->needs_force || plan->asks_scripts)
-		agrees = ctl_user_agrees(ctl, "Continue?");
-	else
-		agrees = ctl_agrees_if_typed(ctl, true, "Continue?");
-	return agrees ? 0 : failure_set(f, -ECANCELED, "nothing was changed");
+	if (plan->has_used_stdin && ctl->shell == NULL)
+		reopen_terminal();
+	if (ctl_user_agrees(ctl, "Continue?"))
+		return 0;
+	return failure_set(f, -ECANCELED, "nothing was changed");
 }
 
 struct plan_user ctl_plan_user(struct ctl *ctl, struct progress *progress)

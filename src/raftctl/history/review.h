@@ -1,5 +1,5 @@
 /* Shows the risks of a plan (plan/plan.h) on the terminal, and asks for confirmation. A script gets the same warnings,
- * on standard error and in the JSON, but is not asked. */
+ * on standard error and in the JSON, and needs --yes or --force to continue. */
 #ifndef RFS_RAFTCTL_HISTORY_REVIEW_H
 #define RFS_RAFTCTL_HISTORY_REVIEW_H
 

@@ -57,7 +57,7 @@ static const char details[] =
         "does not affect existing backups or their copies.\n"
         "\n"
         "'on' rejects a directory or key that the nightly backup cannot use. If the new settings\n"
-        "would delete backups or drop a key, it warns, and prompts on a terminal.\n"
+        "would delete backups or drop a key, it needs confirmation.\n"
         "\n"
         "Without a majority, the backup holds one node's data, and its name contains\n"
         "\"no-majority\". A backup fails rather than fill its disk. With --foreground, the "
@@ -101,6 +101,5 @@ const struct ctl_command cmd_backups = {
         .operands_max = 1,
         .options = options,
         .offline = true,
-        .has_no_dash_operands = true,
         .subcommands = &subcommands,
 };

@@ -155,9 +155,8 @@ static const char details[] =
         "standby, the node gets all data, but never votes.\n"
         "\n"
         "--replace removes the dead node before it adds the new one. This removal is never\n"
-        "undone, and invalidates all tokens, so the command asks first when run interactively.\n"
-        "It fails if the node is unknown or still runs. The new host may have the name and the\n"
-        "address of the old one.\n"
+        "undone, and invalidates all tokens, so it needs confirmation. It fails if the node is\n"
+        "unknown or still runs. The new host may have the name and the address of the old one.\n"
         "\n"
         "If a step fails, the steps before it are undone. Repeating the command is safe: on a\n"
         "host that is set up, it only starts the node and the mount. But a host without a node\n"
@@ -178,5 +177,4 @@ const struct ctl_command cmd_join = {
         .options = options,
         .offline = true,
         .run = join_run,
-        .has_no_dash_operands = true,
 };

@@ -71,5 +71,4 @@ const struct ctl_command cmd_move = {
         .ignores = CTL_OPTIONS_NOT_FOR_HOST,
         .offline = true,
         .run = move_run,
-        .has_no_dash_operands = true,
 };

@@ -133,7 +133,7 @@ static struct shell_line repeat_behind_nat(void *ctl, const char *announced, boo
 			SHELL_ADD(&command, shell_format("--%s", option_name(o->option->id)).text,
 			          o->value[0] != '\0' ? o->value : NULL);
 	if (args->target.data_dir != NULL)
-		SHELL_ADD(&command, "--data-dir", args->target.data_dir);
+		SHELL_ADD(&command, "--data-dir", shell_path(args->target.data_dir).text);
 	return command;
 }
 

@@ -16,7 +16,6 @@
 #include "../core/offer.h"
 #include "../core/output.h"
 
-#define SECONDS_MAX     86400u
 #define CONCURRENCY_MAX 4096u
 #define CONNECTIONS_MAX 256u
 #define KEYS_MAX        100000000u
@@ -265,19 +264,6 @@ static int measure(struct bench *b)
 
 /* ---- the command ---- */
 
-static int parse_duration_option(struct ctl *ctl, struct bench *b)
-{
-	const char *text = ctl_args_option(&ctl->args, OPT_SECONDS);
-	uint64_t seconds;
-
-	/* Earlier releases accept an amount such as "1K". The unit m means minutes here. */
-	if (text == NULL || strchr(text, 'K') == NULL || !text_to_amount(text, &seconds) ||
-	    seconds > SECONDS_MAX)
-		return ctl_take_number(ctl, OPT_SECONDS, &b->duration_ms);
-	b->duration_ms = seconds * 1000;
-	return CTL_DONE;
-}
-
 static int parse_options(struct ctl *ctl, struct bench *b)
 {
 	b->workload = (enum workload)ctl_find_subcommand(&ctl->args)->variant;
@@ -286,7 +272,7 @@ static int parse_options(struct ctl *ctl, struct bench *b)
 	    ctl_take_number(ctl, OPT_CONNECTIONS, &b->connections) != CTL_DONE ||
 	    ctl_take_number(ctl, OPT_KEYS, &b->keys) != CTL_DONE)
 		return CTL_USAGE;
-	return parse_duration_option(ctl, b);
+	return ctl_take_number(ctl, OPT_SECONDS, &b->duration_ms);
 }
 
 static void on_connection_closed(void *ctx)

@@ -39,7 +39,7 @@ static int confirm_rules(struct ctl *ctl, const char *key)
 			first = d;
 	if (first != NULL && top->parent != NULL &&
 	    client_protocol_version(ctl->cluster->client) >= FS_VERSION_0_3)
-		status = ctl_confirm_if_typed(
+		status = ctl_confirm(
 		        ctl,
 		        "this also removes the rules of %.*s%s. A new directory with "
 		        "the same name has only the rules from above",
@@ -89,7 +89,8 @@ static const char details[] =
         "\n"
         "The command returns when a majority of the nodes has the change on disk. KEY may be\n"
         "an empty directory. An admin can delete directories with access rules ('raftctl\n"
-        "access'). Their rules are removed too, but access to their history stays restricted.\n"
+        "access'). That needs confirmation, because their rules are removed too. Access to their\n"
+        "history stays restricted.\n"
         "\n"
         "Exit codes: 0 deleted; 1 no such key, version mismatch, or the directory is not empty\n"
         "or has rules that must stay; 2 wrong usage; 3 no response from a majority in time, and\n"

@@ -9,7 +9,6 @@
 #include "../../base/time_zone.h"
 #include "../core/failed.h"
 #include "../core/output.h"
-#include "calls/operands.h"
 #include "calls/point.h"
 #include "calls/take_key.h"
 
@@ -146,5 +145,4 @@ const struct ctl_command cmd_ls = {
         .options = options,
         .run = ls_run,
         .kinds = {OPERAND_KEY},
-        .find_operand = operand_find_key,
 };

@@ -142,7 +142,7 @@ static int confirm_removed_limit(struct ctl *ctl, const char *key, bool omits_by
 
 	if (limit == 0)
 		return status;
-	return ctl_confirm_if_typed(ctl,
+	return ctl_confirm(ctl,
 	                            "%s: this also removes the limit of %" PRIu64
 	                            " %s. To keep it, add --%s %" PRIu64,
 	                            key, limit, name, name, limit);
@@ -245,8 +245,8 @@ static const char details[] =
         "\n"
         "Limits the size of a directory. KEY \"/\" is the whole cluster. When a directory's\n"
         "quota is used up, writing fails with EDQUOT; when the cluster's is used up, with\n"
-        "ENOSPC. Changes that need no more space still work. set replaces both limits. When run\n"
-        "interactively, it asks before it removes one.\n"
+        "ENOSPC. Changes that need no more space still work. set replaces both limits. It needs\n"
+        "confirmation before it removes the one that you omit.\n"
         "\n"
         "A directory with a quota cannot be within another one. Files cannot be renamed or\n"
         "linked across its boundary (EXDEV); mv copies them instead.\n"

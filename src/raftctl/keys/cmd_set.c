@@ -9,7 +9,6 @@
 #include "../core/offer.h"
 #include "calls/condition.h"
 #include "calls/modes.h"
-#include "calls/operands.h"
 #include "calls/take_key.h"
 
 static int store_file(struct ctl *ctl, const struct cluster_put *put, const char *file,
@@ -138,8 +137,7 @@ const struct ctl_command cmd_set = {
         .options = options,
         .run = set_run,
         .leaves_session_empty = true,
-        .kinds = {OPERAND_KEY, OPERAND_VALUE},
-        .find_operand = operand_find_value,
+        .kinds = {OPERAND_KEY},
 };
 
 /* Another name for `raftctl set`, which users of other systems know. */
@@ -153,6 +151,5 @@ const struct ctl_command cmd_setval = {
         .options = options,
         .run = set_run,
         .leaves_session_empty = true,
-        .kinds = {OPERAND_KEY, OPERAND_VALUE},
-        .find_operand = operand_find_value,
+        .kinds = {OPERAND_KEY},
 };

@@ -15,7 +15,6 @@
 #include "../core/output.h"
 #include "../core/shell_words.h"
 #include "calls/modes.h"
-#include "calls/operands.h"
 #include "calls/take_key.h"
 
 #define TEXT_BYTES_MAX (8u << 20)
@@ -290,5 +289,4 @@ const struct ctl_command cmd_txn = {
         .options = options,
         .run = txn_run,
         .kinds = {OPERAND_FILE},
-        .find_operand = operand_find_file,
 };

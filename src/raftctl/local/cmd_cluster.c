@@ -203,5 +203,4 @@ const struct ctl_command cmd_cluster = {
         .options = options,
         .offline = true,
         .subcommands = &subcommands,
-        .has_no_dash_operands = true,
 };

@@ -133,7 +133,9 @@ void merge_print_offers(const struct merge *m, const struct ctl *ctl)
 
 		if (m->access[i].kind == MERGE_DOUBTFUL_CERT)
 			(void)ctl_offer_on_cluster(
-			        ctl, CTL_DONE, SHELL_LINE("raftctl", "cert", "revoke", name),
+			        ctl, CTL_DONE,
+			        SHELL_LINE("raftctl", "cert", "revoke", shell_before_name(name),
+			                   name),
 			        "the certificate %s is missing from the backup. Either it "
 			        "was issued after the split, or the cluster that the "
 			        "backup came from revoked it. If it was revoked there, "

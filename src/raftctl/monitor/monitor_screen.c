@@ -273,7 +273,7 @@ static void answer_question(struct screen *sc, int key)
 	bool is_enter = key == '\n' || key == KEY_ENTER;
 
 	if (sc->asking == ASK_TRANSFER) {
-		if (is_enter || key == 'y' || key == 'Y')
+		if (key == 'y' || key == 'Y')
 			send_request(sc, WIRE_ADMIN_TRANSFER);
 		sc->asking = ASK_NOTHING;
 	} else if (key >= '0' && key <= '9' && sc->seconds * 10 <= SUSPEND_SECONDS_MAX) {

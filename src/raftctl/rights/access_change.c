@@ -85,9 +85,8 @@ static int confirm_reset(const struct rights *r, const char *path)
 			put_gain(r, top, next, &gains);
 	}
 	if (gains.len > 0)
-		status = ctl_confirm_if_typed(r->ctl,
-		                              "resetting /%s grants more access than before: %s",
-		                              path, (const char *)gains.data);
+		status = ctl_confirm(r->ctl, "resetting /%s grants more access than before: %s",
+		                     path, (const char *)gains.data);
 	buf_free(&gains);
 	return status;
 }
@@ -108,7 +107,7 @@ static int confirm_grant(const struct rights *r, const struct subject *s, const 
 			    level_of_subject(dir->parent, s->id) != ACCESS_WRITE)
 				ctl_list_rule(&ended, rule);
 	if (ended.len > 0)
-		status = ctl_confirm_if_typed(
+		status = ctl_confirm(
 		        r->ctl,
 		        "this also deletes rules for %s in subdirectories: %s. To keep a directory "
 		        "read-only, grant read access to it again afterwards",
@@ -177,7 +176,7 @@ static int confirm_change(const struct rights *r, const struct change *c)
 	 * would stay accessible. */
 	if (c->how == FS_ACCESS_REVOKE && c->was_missing && inherited != NULL &&
 	    inherited->level != ACCESS_NONE)
-		return ctl_confirm_if_typed(
+		return ctl_confirm(
 		        r->ctl,
 		        "there is no directory /%s. This command creates it with a no-access rule "
 		        "for %s, but does not protect any existing file",
@@ -239,7 +238,9 @@ static void warn_about_subject(struct rights *r, const struct change *c)
 	else if (c->how == FS_ACCESS_GRANT && r->has_roster && !access_id_is_key(s->id) &&
 	         !subject_is_everyone(s->id) && !rights_has_members(r->own.table, s->name) &&
 	         !rights_token_names_group(r, s->name))
-		rights_offer(r, SHELL_LINE("raftctl", "group", "add", s->name, "NAME"),
+		rights_offer(r,
+		             SHELL_LINE("raftctl", "group", "add", shell_before_name(s->name),
+		                        s->name, "NAME"),
 		             "the group %s has no members yet. To add one", s->name);
 }
 

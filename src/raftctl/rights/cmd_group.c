@@ -6,7 +6,6 @@
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../keys/calls/operands.h"
 #include "subject.h"
 
 static bool is_in_group(const struct access_member *m, const char *group)
@@ -222,7 +221,8 @@ static int remove_run(struct rights *r)
 	else if (is_whole)
 		status = ctl_offer_on_cluster(
 		        r->ctl, CTL_NO,
-		        SHELL_LINE("raftctl", "access", "revoke", "--recursive", group.name, "/"),
+		        SHELL_LINE("raftctl", "access", "revoke", "--recursive",
+		                   shell_before_name(group.name), group.name, "/"),
 		        "the group %s has no members. To remove the rules for this name",
 		        group.name);
 	if (is_whole && rights_token_names_group(r, group.name))
@@ -270,7 +270,6 @@ static const struct ctl_subcommand rows[] = {
          1,
          CTL_OPERANDS_MAX,
          {OPERAND_GROUP, OPERAND_CERT, OPERAND_MORE},
-         operand_find_member,
          .usage = "raftctl group remove GROUP [NAME...]"},
         {"list", list_members, 0, CTL_OPERANDS_MAX, .kinds = {OPERAND_GROUP}},
         {0},
@@ -297,7 +296,7 @@ static const char details[] =
         "Groups are created on first use, and cannot be nested. A host also becomes a member by\n"
         "joining with a token from 'raftctl token create --group GROUP'.\n"
         "\n"
-        "Removing a whole group lists its rules first, and prompts on a terminal. Only admins\n"
+        "Removing a whole group that has rules lists them, and needs confirmation. Only admins\n"
         "may change groups. Other certificates see only their own membership.\n"
         "\n"
         "Exit codes: 0 done; 1 no such group, certificate or member; 2 wrong usage; 3 no\n"

@@ -146,5 +146,4 @@ const struct ctl_command cmd_connect = {
         .offline = true,
         .run = connect_run,
         .kinds = {OPERAND_ENDPOINT},
-        .has_no_dash_operands = true,
 };

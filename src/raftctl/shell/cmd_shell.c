@@ -122,7 +122,7 @@ static int run_on_other_cluster(struct ctl *ctl, const struct ctl_args *args)
 	int status;
 
 	other->args = *args;
-	status = ctl_confirm_and_run(other);
+	status = ctl_run(other);
 	ctl_free_second(ctl, other);
 	return status;
 }
@@ -148,7 +148,7 @@ static int run_args(struct shell *sh, struct ctl_args *args)
 	memcpy(args->target.endpoints, from->target.endpoints, sizeof(args->target.endpoints));
 	ctl->args = *args;
 	report_chosen_node(sh);
-	status = ctl_confirm_and_run(ctl);
+	status = ctl_run(ctl);
 	report_chosen_node(sh);
 	if (ctl->cluster->client != NULL)
 		cluster_surveys_end(ctl->cluster);

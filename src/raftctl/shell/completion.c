@@ -354,6 +354,20 @@ static bool parse_beginning(struct ctl_args *line, char **argv, char *const *wor
 	return ctl_args_parse(line, (int)n + 2, argv, NULL) == 0;
 }
 
+/* Remove the names that the parser would take for options. */
+static void drop_option_words(struct completion *c)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < c->n; i++) {
+		if (ctl_word_is_option(c->names[i]))
+			free(c->names[i]);
+		else
+			c->names[kept++] = c->names[i];
+	}
+	c->n = kept;
+}
+
 void completion_find(struct completion *c, struct ctl *ctl, char *const *words, size_t n)
 {
 	const char *word = words[n - 1], *equals = strchr(word, '=');
@@ -364,19 +378,22 @@ void completion_find(struct completion *c, struct ctl *ctl, char *const *words, 
 	if (!parse_beginning(&line, argv, words, n - 1)) {
 		/* The line may be invalid only because the previous word is an option that needs a value. If so,
 		 * complete that value. */
-		if (n > 1 && words[n - 2][0] == '-' && parse_beginning(&line, argv, words, n - 2))
+		if (n > 1 && words[n - 2][0] == '-' && word[0] != '-' &&
+		    parse_beginning(&line, argv, words, n - 2))
 			add_values(c, ctl, &line, words[n - 2]);
 	} else if (line.program != NULL) {
 		c->is_file = true;
-	} else if (word[0] == '-' && equals != NULL) {
+	} else if (word[0] == '-' && !line.options_ended && equals != NULL) {
 		c->typed = equals + 1;
 		add_values(c, ctl, &line, word);
-	} else if (word[0] == '-') {
+	} else if (word[0] == '-' && !line.options_ended) {
 		add_options(c, line.command);
 	} else if (line.command == NULL) {
 		add_commands(c, ctl);
 	} else if (strcmp(words[0], "help") != 0) {
 		add_operands(c, ctl, &line);
 	}
+	if (word[0] == '\0' && !line.options_ended)
+		drop_option_words(c);
 	sort_unique(c);
 }

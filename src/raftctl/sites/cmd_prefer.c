@@ -121,5 +121,4 @@ const struct ctl_command cmd_prefer = {
         .operands_max = WIRE_MEMBERS_MAX,
         .options = options,
         .run = prefer_run,
-        .has_no_dash_operands = true,
 };

@@ -223,5 +223,4 @@ const struct ctl_command cmd_rejoin = {
         .operands_max = 2,
         .offline = true,
         .run = rejoin_run,
-        .has_no_dash_operands = true,
 };

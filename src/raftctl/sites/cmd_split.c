@@ -157,9 +157,9 @@ static const char details[] =
         "cluster, or have unmerged changes. The split is open until each of them has stopped and\n"
         "its changes are merged. Without 'close', the command lists these nodes.\n"
         "\n"
-        "'close' declares the given nodes lost (default: all listed, and all whose hosts have\n"
-        "not rejoined). 'status' and 'doctor' then no longer name them. It deletes no files. If\n"
-        "a lost node returns with changes, the split reopens.\n"
+        "After confirmation, 'close' declares the given nodes lost (default: all listed, and all\n"
+        "whose hosts have not rejoined). 'status' and 'doctor' then no longer name them. It\n"
+        "deletes no files. If a lost node returns with changes, the split reopens.\n"
         "\n"
         "Running 'raftctl recover' on an excluded node can make this cluster stop serving. Once\n"
         "the node is declared lost, that is no longer possible.\n"
@@ -178,7 +178,6 @@ const struct ctl_command cmd_split = {
         .details = details,
         .options = options,
         .operands_max = 1 + WIRE_SPLIT_ITEMS_MAX,
-        .has_no_dash_operands = true,
         .subcommands = &subcommands,
         .run = split_run,
 };

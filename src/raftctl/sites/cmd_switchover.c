@@ -83,7 +83,8 @@ static const char details[] =
         "  raftctl switchover delta --without zeta\n"
         "\n"
         "Turns the standbys into voters, and the voters into standbys. NODE is one of the\n"
-        "standbys: an id, a host name or an address. Run this on any host with a node.\n"
+        "standbys: an id, a host name or an address. Run this on any host with a node. It needs\n"
+        "confirmation.\n"
         "\n"
         "No write is lost, and sessions, locks and mounts continue. Both sites must be up. The\n"
         "command refuses if a new voter does not respond, is more than 5 seconds behind, or\n"
@@ -106,5 +107,4 @@ const struct ctl_command cmd_switchover = {
         .options = options,
         .run = switchover_run,
         .kinds = {OPERAND_NODE},
-        .has_no_dash_operands = true,
 };

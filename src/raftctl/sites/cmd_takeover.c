@@ -111,7 +111,7 @@ static int confirm_plan(struct ctl *ctl, struct takeover *t)
 
 	if (ctl_has_option(ctl, OPT_YES_I_MAY_LOSE_DATA))
 		return CTL_DONE;
-	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) || ctl->args.json)
+	if (!ctl_can_ask(ctl) || ctl->args.json)
 		return ctl_error(ctl, CTL_NO,
 		                 "nothing was changed. To take over, add --" RECOVER_YES);
 	if (!ctl_user_agrees(ctl, "Take over?"))
@@ -226,7 +226,7 @@ static const char details[] =
         "use 'raftctl switchover', which loses no data.\n"
         "\n"
         "The command shows which nodes respond and how far the most up-to-date standby is behind,\n"
-        "then asks for confirmation. Without a terminal, it changes nothing unless you add\n"
+        "then asks for confirmation. In a script, it changes nothing unless you add\n"
         "--" RECOVER_YES ". Like 'raftctl recover', it refuses if a majority of the\n"
         "voters is running, or if a node that responds is in contact with a leader.\n"
         "\n"

@@ -90,7 +90,7 @@ int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated)
 		(void)puts("raftctl " RAFTFS_VERSION);
 		return flush_stdout(&ctl, CTL_DONE);
 	}
-	status = flush_stdout(&ctl, ctl_confirm_and_run(&ctl));
+	status = flush_stdout(&ctl, ctl_run(&ctl));
 	if (connection_left_lookup())
 		_exit(status);
 	return status;

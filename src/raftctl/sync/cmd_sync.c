@@ -22,7 +22,7 @@ static enum sync_answer ask_to_replace(void *command, const char *conflict)
 {
 	const struct sync_command *s = command;
 
-	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+	if (!ctl_can_ask(s->ctl))
 		return SYNC_CANNOT_ASK;
 	ctl_warn(s->log, "%s: %s", s->request.key, conflict);
 	return ctl_user_agrees(s->ctl, "Replace them?") ? SYNC_AGREED : SYNC_DECLINED;

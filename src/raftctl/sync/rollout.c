@@ -86,10 +86,11 @@ void rollout_print_obstacle(struct ctl *ctl, const struct terminal *t, const str
 		offer_show(to, t, ctl_on_same_cluster(ctl, rollout_command("urgent", s->key)).text,
 		           "The rollout will continue automatically. In an emergency, to load the "
 		           "version on all hosts at once");
-	else if (h->name[0] != '-')
+	else
 		offer_show(to, t,
 		           ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "rollout", "forget",
-		                                               shell_key(s->key).text, h->name))
+		                                               shell_key(s->key).text,
+		                                               shell_before_name(h->name), h->name))
 		                   .text,
 		           "%s",
 		           sync_host_is_up(h)

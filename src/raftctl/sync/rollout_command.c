@@ -237,7 +237,8 @@ static const char details[] =
         "  forget  remove retired hosts and their failures, so that they block no rollout\n"
         "\n"
         "Requires read access to KEY and .raftfs-sync/KEY. 'retry' and 'urgent' also need write\n"
-        "access to KEY, and 'forget' needs write access to .raftfs-sync/KEY.\n"
+        "access to KEY, and 'forget' needs write access to .raftfs-sync/KEY. 'forget' needs\n"
+        "confirmation if another host would then load a rejected version.\n"
         "\n"
         "With --json, 'status' and 'wait' print an array named 'directories'. Each directory has\n"
         "the fields key, version, state, waits_for and hosts. Each host has the fields name,\n"
@@ -257,5 +258,4 @@ const struct ctl_command cmd_rollout = {
         .operands_max = CTL_OPERANDS_MAX,
         .subcommands = &subcommands,
         .run = rollout_run,
-        .has_no_dash_operands = true,
 };

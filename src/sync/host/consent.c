@@ -5,7 +5,7 @@
 
 static const char *name_force(const struct consent *c)
 {
-	return c->request->has_settings_file ? "the line 'force = yes'" : "--force";
+	return c->request->has_settings_file ? "the line 'force = yes'" : "--force or --yes";
 }
 
 /* Ask the user for confirmation. err->msg says which files sync would replace. */

@@ -8,7 +8,6 @@
 #include "../../../cluster/dirs.h"
 #include "../../../cluster/local/mount_path.h"
 #include "../../../model/shown.h"
-#include "../../core/confirm.h"
 #include "../../core/failed.h"
 #include "point.h"
 
@@ -58,15 +57,6 @@ static bool is_in_history(struct ctl *ctl, const char *key)
 		}
 	}
 	return p.rc == 1;
-}
-
-int ctl_find_key_ever(struct ctl *ctl, const char *key)
-{
-	const int rc = find_key(ctl, key);
-
-	if (rc != -ENOENT && rc != -EACCES)
-		return rc;
-	return rc == -ENOENT && is_in_history(ctl, key) ? 0 : -ENOENT;
 }
 
 /* `text` is probably not the key that the user means. Decide whether that is an error (CTL_NO) or only a warning
@@ -136,7 +126,7 @@ static bool is_likely_meant(struct ctl *ctl, const struct mount_path *p, const c
 #define WRITE_INSTEAD "For the file in the current directory, use ./%s or %s"
 
 /* Check a relative name that was typed inside a mount. raftctl reads it as a key from the top directory, but the user
- * may have meant the file in the current directory. If that is likely, warn, ask or refuse. */
+ * may have meant the file in the current directory. If that is likely, warn or refuse. */
 static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *text,
                            enum ctl_key_use use)
 {
@@ -151,13 +141,9 @@ static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *te
 	    (strncmp(p->key, text, strlen(p->key)) == 0 && strlen(text) <= strlen(p->key) + 1) ||
 	    !is_likely_meant(ctl, p, text, use))
 		return CTL_DONE;
-	if (use == CTL_KEY_NEW)
-		return ctl_confirm_if_typed(
-		        ctl, "%s is %s key, relative to the top directory. " WRITE_INSTEAD, text,
-		        is_absent ? "a new" : "a", text, p->key);
-	if (!is_absent) {
-		ctl_warn(ctl, "%s is a key, relative to the top directory. " WRITE_INSTEAD, text,
-		         text, p->key);
+	if (use == CTL_KEY_NEW || !is_absent) {
+		ctl_warn(ctl, "%s is %s key, relative to the top directory. " WRITE_INSTEAD, text,
+		         is_absent ? "a new" : "a", text, p->key);
 		return CTL_DONE;
 	}
 	return ctl_error(
@@ -212,7 +198,7 @@ static bool is_only_on_host(struct ctl *ctl, const char *text)
 }
 
 /* Check an absolute or ./ path that does not lead into a raftfs mount. The command would use it as a key, so refuse it
- * or ask if that looks like a mistake. */
+ * or warn if that looks like a mistake. */
 static int check_outside(struct ctl *ctl, const struct mount_path *p, const char *text,
                          enum ctl_key_use use)
 {
@@ -227,9 +213,8 @@ static int check_outside(struct ctl *ctl, const struct mount_path *p, const char
 		                 "of the path",
 		                 text, (int)n, p->path);
 	if (use != CTL_KEY_EXISTING && use != CTL_KEY_PREFIX && is_only_on_host(ctl, text))
-		return ctl_confirm_if_typed(
-		        ctl, "%s is not in a raftfs mount, so it is treated as the key %s", text,
-		        text + 1);
+		ctl_warn(ctl, "%s is not in a raftfs mount, so it is treated as the key %s", text,
+		         text + 1);
 	/* A path such as ./a is not a valid key, so let ctl_check_key() refuse it. Accept "." and ".." alone, which are
 	 * valid prefixes of keys. */
 	return is_dot_path(text) && strchr(text, '/') != NULL ? ctl_check_key(ctl, text) : CTL_DONE;

@@ -30,8 +30,4 @@ int ctl_check_key(const struct ctl *ctl, const char *text);
 /* Like ctl_check_key(), but also refuses the reserved keys below .raft. */
 int ctl_check_new_key(const struct ctl *ctl, const char *text);
 
-/* Returns 0 if `key` exists now or in the history. Returns -ENOENT if it does not, or if the certificate may not read
- * it. Other errors are those of cluster_wait(). */
-int ctl_find_key_ever(struct ctl *ctl, const char *key);
-
 #endif
