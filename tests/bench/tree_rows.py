@@ -78,7 +78,7 @@ def replace_all(host: Host, source: Path, files: int, size: int) -> Result:
     with ThreadPoolExecutor(1) as pool:
         waited = pool.submit(longest_write, host.mount / "other", stop)
         try:
-            result = timed(["time", "-f", "%M", "-o", memory, *raftctl(host, "deploy", source, source.name)])
+            result = timed(["time", "-f", "%M", "-o", memory, *raftctl(host, "deploy", source, source.name, "--yes")])
             stop.wait(0.5)  # the followers apply the entry later
         finally:
             stop.set()

@@ -63,8 +63,10 @@ START_TEST(test_a_value_may_begin_with_a_dash)
 	ck_assert_str_eq(args.operands[1], "-5");
 	ck_assert_int_eq(PARSE("set", "k", "-"), 0);
 	ck_assert_str_eq(args.operands[1], "-");
-	ck_assert_int_eq(PARSE("set", "k", "-h"), 0);
+	ck_assert_int_eq(PARSE("set", "k", "--", "-h"), 0);
 	ck_assert(!args.help);
+	ck_assert_int_eq(PARSE("set", "k", "-h"), 0);
+	ck_assert(args.help);
 	ck_assert_int_eq(PARSE("set", "--json", "--", "--cluster", "--json"), 0);
 	ck_assert_str_eq(args.operands[0], "--cluster");
 	ck_assert_str_eq(args.operands[1], "--json");
@@ -89,8 +91,8 @@ START_TEST(test_an_option_of_one_letter_is_the_commands_own)
 	ck_assert_int_eq(PARSE("ls", "-l", "app"), 0);
 	ck_assert_ptr_nonnull(ctl_args_option(&args, OPT_L));
 	ck_assert_uint_eq(args.n_operands, 1);
-	ck_assert_int_eq(PARSE("set", "k", "-l"), 0);
-	ck_assert_str_eq(args.operands[1], "-l");
+	REFUSED("set: unknown option -l", "set", "k", "-l");
+	REFUSED("ls: unknown option --l", "ls", "--l");
 	ck_assert_int_eq(PARSE("ls", "--", "-l"), 0);
 	ck_assert_ptr_null(ctl_args_option(&args, OPT_L));
 }
@@ -128,33 +130,107 @@ START_TEST(test_all_commands_have_the_same_short_options)
 }
 END_TEST
 
-START_TEST(test_a_short_option_is_a_name_only_where_a_name_fits)
+START_TEST(test_only_numbers_and_a_lone_dash_are_no_options)
 {
-	static const struct {
-		const char *line[7];
-		size_t n_operands, n_given;
-	} cases[] = {
-	        {{"", "deploy", "conf", "-n"}, 2, 0},
-	        {{"", "deploy", "-ny", "conf", "--", "-n"}, 2, 2},
-	        {{"", "set", "k", "-y"}, 2, 0},
-	        {{"", "set", "-y", "offset", "-5"}, 2, 1},
-	        {{"", "history", "off", "-y"}, 2, 0},
-	        {{"", "history", "-y", "off"}, 1, 1},
-	        {{"", "history", "set", "-y"}, 1, 1},
-	        {{"", "member", "remove", "3", "-y"}, 2, 1},
-	        {{"", "cert", "revoke", "-y", "web"}, 2, 1},
-	        {{"", "access", "reset", "app", "-y"}, 2, 1},
-	        {{"", "access", "revoke", "web", "app", "-y"}, 3, 1},
-	        {{"", "join", "host", "-y"}, 1, 1},
-	        {{"", "log", "app", "-pn3"}, 1, 2},
-	};
+	static const char *const operands[] = {"", "a-b", "-", "-5", "-0.5", "-.5", "-5.", "-1e3", "-1.5E-3"};
+	static const char *const options[] = {"-n", "--", "--5", "-.", "-5s", "-1e", "-e3", "-1.2.3", "-inf", "-0x1f", "- 5"};
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-		ck_assert_msg(parse((const char **)cases[i].line) == 0 && args.n_operands == cases[i].n_operands &&
-		              args.n_given == cases[i].n_given, "case %zu", i);
+	for (size_t i = 0; i < sizeof(operands) / sizeof(operands[0]); i++)
+		ck_assert_msg(!ctl_word_is_option(operands[i]), "%s", operands[i]);
+	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+		ck_assert_msg(ctl_word_is_option(options[i]), "%s", options[i]);
+}
+END_TEST
+
+/* Parse `c` with `n` operands, of which number `at` is `word`. `before` precedes the operands, unless it is NULL. */
+static int parse_with_operand(const struct ctl_command *c, size_t n, size_t at, const char *before, const char *word)
+{
+	static const char *line[CTL_OPERANDS_MAX + 4];
+	size_t len = 0;
+
+	line[len++] = "raftctl";
+	line[len++] = c->name;
+	if (before != NULL)
+		line[len++] = before;
+	for (size_t i = 0; i < n; i++)
+		line[len++] = i == at ? word : "x";
+	line[len] = NULL;
+	return parse(line);
+}
+
+START_TEST(test_no_operand_of_any_command_looks_like_an_option)
+{
+	static const char *const unknown[] = {"-Z", "-yZ", "-5s", "--no-such-option", "--jsn"};
+	const struct ctl_command *c;
+
+	for (size_t i = 0; (c = ctl_command_at(i)) != NULL; i++) {
+		const size_t n = c->operands_max < 4 ? c->operands_max : 4;
+
+		for (size_t at = 0; at <= n; at++)
+			for (size_t k = 0; k < sizeof(unknown) / sizeof(unknown[0]); k++) {
+				ck_assert_int_eq(parse_with_operand(c, at < n ? n : n + 1, at, NULL, unknown[k]), -EINVAL);
+				ck_assert_msg(strstr(err.msg, "unknown option") != NULL && strstr(err.msg, "write -- before") != NULL,
+				              "%s: %s", c->name, err.msg);
+			}
+		for (size_t at = 0; at < n; at++) {
+			ck_assert_msg(parse_with_operand(c, n, at, NULL, "-5") == 0 && strcmp(args.operands[at], "-5") == 0, "%s", c->name);
+			ck_assert_msg(parse_with_operand(c, n, at, NULL, "-") == 0 && strcmp(args.operands[at], "-") == 0, "%s", c->name);
+			ck_assert_msg(parse_with_operand(c, n, at, "--", "-y") == 0 && strcmp(args.operands[at], "-y") == 0, "%s", c->name);
+			ck_assert_uint_eq(args.n_given, 0);
+			ck_assert_msg(parse_with_operand(c, n, at, NULL, "-y") != 0 || args.n_operands == n - 1, "%s", c->name);
+		}
+	}
+}
+END_TEST
+
+START_TEST(test_no_option_of_any_command_takes_an_option_as_its_value)
+{
+	const struct ctl_command *c;
+
+	for (size_t i = 0; (c = ctl_command_at(i)) != NULL; i++)
+		for (const struct ctl_option *o = c->options; o != NULL && o->id != OPTIONS_END; o++) {
+			const bool is_long = option_name(o->id)[1] != '\0';
+			char name[64], joined[80];
+
+			if (o->type == VALUE_NONE)
+				continue;
+			(void)snprintf(name, sizeof(name), "%s%s", option_dashes(o->id), option_name(o->id));
+			(void)snprintf(joined, sizeof(joined), "%s%s-y", name, is_long ? "=" : "");
+			REFUSED(joined, c->name, "--help", name, "-y");
+			REFUSED("needs a value", c->name, "--help", name, "--");
+			ck_assert_int_eq(PARSE(c->name, "--help", joined), 0);
+			ck_assert_str_eq(ctl_args_option(&args, o->id), "-y");
+			ck_assert_int_eq(PARSE(c->name, "--help", name, "-5"), 0);
+			ck_assert_str_eq(ctl_args_option(&args, o->id), "-5");
+		}
+	REFUSED("write --cluster=-c", "status", "--cluster", "-c");
+}
+END_TEST
+
+START_TEST(test_short_options_can_be_joined)
+{
+	ck_assert_int_eq(PARSE("deploy", "-ny", "conf", "--", "-n"), 0);
+	ck_assert(args.n_operands == 2 && args.n_given == 2);
+	ck_assert_int_eq(PARSE("log", "app", "-pn3"), 0);
+	ck_assert_ptr_nonnull(ctl_args_option(&args, OPT_P));
 	ck_assert_str_eq(ctl_args_option(&args, OPT_N), "3");
-	REFUSED("too few arguments", "deploy", "conf", "-n", "-y");
-	REFUSED("too many arguments", "delete", "k", "-n");
+	ck_assert_int_eq(PARSE("log", "-pn", "4"), 0);
+	ck_assert_str_eq(ctl_args_option(&args, OPT_N), "4");
+	REFUSED("too few arguments", "deploy", "conf", "-n");
+	REFUSED("delete: unknown option -n", "delete", "k", "-n");
+}
+END_TEST
+
+START_TEST(test_the_options_end_before_a_program_begins)
+{
+	ck_assert_int_eq(PARSE("hold", "k", "--", "-v", "--", "nginx", "-g"), 0);
+	ck_assert_str_eq(args.operands[1], "-v");
+	ck_assert_str_eq(args.program[1], "-g");
+	ck_assert_int_eq(PARSE("lock", "run", "--", "-k", "--", "ls", "-l"), 0);
+	ck_assert_str_eq(args.operands[1], "-k");
+	ck_assert_str_eq(args.program[0], "ls");
+	REFUSED("too few arguments", "hold", "k", "--", "nginx");
+	REFUSED("unknown option -l", "lock", "run", "k", "ls", "-l");
 }
 END_TEST
 
@@ -586,7 +662,11 @@ int main(void)
 	tcase_add_test(t, test_without_a_command_it_is_the_shell);
 	tcase_add_test(t, test_an_option_of_one_letter_is_the_commands_own);
 	tcase_add_test(t, test_all_commands_have_the_same_short_options);
-	tcase_add_test(t, test_a_short_option_is_a_name_only_where_a_name_fits);
+	tcase_add_test(t, test_only_numbers_and_a_lone_dash_are_no_options);
+	tcase_add_test(t, test_no_operand_of_any_command_looks_like_an_option);
+	tcase_add_test(t, test_no_option_of_any_command_takes_an_option_as_its_value);
+	tcase_add_test(t, test_short_options_can_be_joined);
+	tcase_add_test(t, test_the_options_end_before_a_program_begins);
 	tcase_add_test(t, test_a_line_is_split_into_words);
 	tcase_add_test(t, test_double_quotes_keep_backslashes_as_in_the_posix_shell);
 	tcase_add_test(t, test_a_line_that_is_not_closed_is_refused);

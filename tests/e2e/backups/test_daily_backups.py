@@ -153,7 +153,7 @@ def test_a_file_is_extracted_from_last_nights_encrypted_backup(env):
         check_full_disk(env, a)
         says(a.ctl("backups", "on", "--backup-dir", directory), r"encrypted; the newest 2 are kept\nwarning: 1 older backup ")
 
-        says(b.ctl("destroy", "hard"), f"the daily backups on node 1, such as {directory}/")
+        says(b.ctl("destroy", "hard", "--yes"), f"the daily backups on node 1, such as {directory}/")
 
         b.ctl("upgrade")
         says(b.ctl("backups"), "daily backups: off")
@@ -161,7 +161,7 @@ def test_a_file_is_extracted_from_last_nights_encrypted_backup(env):
         says(b.ctl("upgrade"), f"daily backups go to {b.data}/backups, not encrypted; the newest 7")
         backdate(b, 2)
         wait_for(lambda: report(a, 2)["last"], 30, "the backup of b", every=0.1)
-        says(b.ctl("leave"), "kept the backups")
+        says(b.ctl("leave", "--yes"), "kept the backups")
         b.proc.wait(30)
         equal([path.suffix for path in b.data.rglob("*")], ["", ".backup"], "the files of a host that has left")
 

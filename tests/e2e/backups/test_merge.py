@@ -4,15 +4,14 @@ import contextlib
 import fcntl
 import json
 import os
-import pty
 import re
-import select
+import shlex
 import shutil
-import subprocess
 
 from harness import check, equal, limit, program, run, text_of, wait_for
 from managed import ManagedCluster
 from sites import join_standbys, wait_applied
+from terminals import Terminal, showing
 
 COMMON = """for f in ours theirs both alike we-remove they-remove kept chmod old-name; do echo 0 >$f; done
 for d in moved they-move removed shared kind; do mkdir -p $d/sub; echo 0 >$d/sub/f; done
@@ -60,7 +59,7 @@ def test_merge_keeps_the_changes_of_both_sides_and_names_conflicts(env):
         check("ends before that" in text_of(cluster.ctl("merge", backup, "--after", 10**6, code=2)), "a backup that is too old")
         equal(shell(env, mount, DESCRIBE), before, "the files after a dry run and a refusal")
         for _ in range(2):
-            told = json.loads(cluster.ctl("merge", backup, "--after", common, "--json", code=1).stdout)
+            told = json.loads(cluster.ctl("merge", backup, "--after", common, "--json", "--yes", code=1).stdout)
             equal([file["key"] for file in told["conflicts"]], ["both", "kept", "kind/sub/f", "private/f"], "the conflicts")
             equal(shell(env, mount, DESCRIBE), shell(env, model, DESCRIBE), "the merged files")
         check({"key": "kept"} in told["keep"], f"a removal was dropped silently: {told}")
@@ -85,7 +84,7 @@ def test_merge_carries_deployments_reverts_and_keys_of_etcd_over(env):
         cluster.ctl("revert", "dir", "--to", "first")
         wanted = cluster.ctl("show").stdout
         check(b"new%2F" in wanted and b"reverted" in wanted, wanted)
-        cluster.ctl("merge", env.dir / "left-out", "--after", continue_with_node_1(cluster, env.dir / "left-out"))
+        cluster.ctl("merge", env.dir / "left-out", "--after", continue_with_node_1(cluster, env.dir / "left-out"), "--yes")
         equal(cluster.ctl("show").stdout, wanted, "the merged keys")
 
 
@@ -105,7 +104,7 @@ class Split:
         return self.shell("grep -r '' . | cut -c3- | LC_ALL=C sort").split()
 
     def merge(self, code=0, after=None):
-        done = self.cluster.ctl("merge", self.backup, "--after", after or self.common, "--json", code=code, seconds=120)
+        done = self.cluster.ctl("merge", self.backup, "--after", after or self.common, "--json", "--yes", code=code, seconds=120)
         told, self.undo = json.loads(done.stdout), re.findall(r"raftctl undo (\d+)", text_of(done))
         return {name: [item["key"] for item in told[name]] for name in ("copy", "remove", "conflicts") if told[name]}
 
@@ -216,27 +215,23 @@ def test_merge_spares_locked_files_and_does_not_mix_databases(env):
 
 def test_merge_keeps_what_is_written_during_its_question(env):
     with split(env, "echo 0 | tee edited gone", "echo 1 | tee edited new; rm gone") as s:
-        terminal, inner = pty.openpty()
-        argv = [program("raftctl"), "--cluster", s.cluster.toml, "merge", s.backup, "--after", str(s.common)]
-        with subprocess.Popen(argv, stdin=inner, stdout=inner, stderr=inner) as merge, open(terminal, "r+b", 0) as keyboard:
-            os.close(inner)
-            said = b""
-            while b"[y/N]" not in said:
-                check(select.select([keyboard], [], [], 20)[0], f"merge asked no question: {said}")
-                said += keyboard.read(4096)
+        argv = [program("raftctl"), "--cluster", s.cluster.toml, "merge", s.backup, "--after", s.common]
+        with showing("[#$] ", Terminal(env.dir, command="sh")) as terminal:
+            terminal.type(f"{shlex.join(map(str, argv))}; exit\n")
+            terminal.expect(r"\[y/N\]", 20)
             s.shell("echo 3 | tee edited gone new")
-            keyboard.write(b"y\n")
-            equal(merge.wait(20), 1, "the exit code")
+            terminal.type("y\n")
+            equal(terminal.end(20), 1, "the exit code")
         equal(s.files(), ["edited:3", "gone:3", "new:3"], "the files")
 
 
 def test_merge_refuses_an_impossible_index_and_another_cluster(env):
     with split(env, "echo 0 | tee a b", "echo 1 >a; for i in $(seq 40); do echo $i >new; done") as s:
-        check("too high" in text_of(s.cluster.ctl("merge", s.backup, "--after", s.common + 20, code=1)), "the reason")
+        check("too high" in text_of(s.cluster.ctl("merge", s.backup, "--after", s.common + 20, "--yes", code=1)), "the reason")
     shutil.rmtree(s.cluster.data(1).parent)
     with env.cluster() as other:
         other.ctl("set", "own/file", "1")
-        command = ["merge", s.backup, "--after", s.common]
+        command = ["merge", s.backup, "--after", s.common, "--yes"]
         check("another cluster" in text_of(other.ctl(*command, code=1)), "the reason")
         other.ctl("get", "new", code=1)
         other.ctl(*command, "--force")
@@ -258,7 +253,7 @@ def test_merge_joins_two_recovered_sides(env):
             if node == 2:
                 cluster.ctl("backup", env.dir / "other")
                 cluster.stop(2)
-        said = cluster.ctl("merge", env.dir / "other", "--after", common, code=1).stdout.decode()
+        said = cluster.ctl("merge", env.dir / "other", "--after", common, "--yes", code=1).stdout.decode()
         equal(" ".join(said.split()), "copy edited copy new remove gone conflict both", "the merge")
 
 
@@ -287,7 +282,7 @@ def test_merge_carries_restrictions_over_and_only_lists_grants(env):
         wait_for(lambda: "already at the main site" in d.ctl("takeover", "--yes-i-may-lose-data", code=None), 40, "the takeover")
         run_all(d, f"cert create new --out {env.dir}/new; group add web new; cert renew {env.dir}/app")
 
-        said = d.ctl("merge", env.dir / "old", "--after", common)
+        said = d.ctl("merge", env.dir / "old", "--after", common, "--yes")
         for line in "raftctl destroy secret", "skip +access grant app read /vault", "restrict +history off":
             check(re.search(line, said), f"{line!r} is not in {said}")
         equal(sorted(re.findall(r"(?m)^(app|laptop|new) ", d.ctl("cert", "list"))), ["app", "new"], "the certificates")
@@ -296,7 +291,7 @@ def test_merge_carries_restrictions_over_and_only_lists_grants(env):
             d.ctl("get", key)
             d.ctl("access", "check", "app", key, "read", code=code)
         d.ctl("group", "add", "web", "app")
-        check("nothing to change" in d.ctl("merge", env.dir / "old", "--after", common), "a second merge revoked a later grant")
+        check("nothing to change" in d.ctl("merge", env.dir / "old", "--after", common, "--yes"), "a second merge revoked a later grant")
 
 
 @limit(90)

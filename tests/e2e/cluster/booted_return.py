@@ -53,7 +53,7 @@ def test_two_of_three_hosts_return_after_a_recovery(env):
         steps = steps_of(site[named], "merge")
         env.note(f"doctor advises {steps}")
         merge, = (step for step in steps if step.startswith("raftctl merge"))
-        site[named].must(merge, 90)
+        site[named].must(f"{merge} --yes", 90)
 
         for host in site.nodes:
             host.eventually("raftctl doctor >/tmp/said; ! grep -E 'left out|merge' /tmp/said", 60)
@@ -75,7 +75,7 @@ def test_the_first_host_returns_after_a_restore(env):
         (b.root / "root/old.backup").write_bytes(backup.read_bytes())
         b.must("raftctl init --restore /root/old.backup", 90)
         a.boot()
-        a.must(re.search(r"(?m)^ *(raftctl merge .*)$", rejoin(a, b, "raftctl token"))[1], 90)
+        a.must(re.search(r"(?m)^ *(raftctl merge .*)$", rejoin(a, b, "raftctl token"))[1] + " --yes", 90)
         a.power_off()
         a.boot()
         a.eventually("grep new /srv/app/conf; raftctl doctor", 60)

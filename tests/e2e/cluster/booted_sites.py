@@ -40,7 +40,7 @@ def test_drill_switchover_takeover_and_return(env):
         writer.wait_for_more()
         d.eventually("raftctl drill /mnt/drill -- sh -c 'test -e /mnt/drill/written/1 && rm -r /mnt/drill/written'")
         for target in "d", "a":
-            a.must(f"raftctl switchover {target}")
+            a.must(f"raftctl switchover {target} --yes")
             writer.wait_for_more()
         check(not writer.find_missing(d), f"a switchover or the drill has lost {writer.find_missing(d)}")
 
@@ -62,8 +62,8 @@ def test_drill_switchover_takeover_and_return(env):
         answers = [host.must(f"raftctl rejoin {address} {token}", 120) for host in main]
         counts = [int(count[1]) if (count := re.search(r"(\d+) changes? w\w+ made only at the old site", said)) else 0 for said in answers]
         most = counts.index(max(counts))
-        main[most].must(re.search(r"(?m)^ *(raftctl merge .*)$", answers[most])[1])
-        d.must("raftctl switchover a")
+        main[most].must(re.search(r"(?m)^ *(raftctl merge .*)$", answers[most])[1] + " --yes")
+        d.must("raftctl switchover a --yes")
         writer.wait_for_more()
         check(not writer.find_missing(a), f"after the merge, these writes are missing: {writer.find_missing(a)}")
         for host in main:

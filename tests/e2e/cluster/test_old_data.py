@@ -16,7 +16,7 @@ def deletions_of_doctor(host):
 
 
 def leave(host, *options):
-    said = host.ctl("leave", *options)
+    said = host.ctl("leave", *options, "--yes")
     host.proc.wait(30)
     return said
 
@@ -73,7 +73,7 @@ def test_former_backup_directories_are_named_until_they_are_empty(env):
             a.ctl("backups", "now")
             says(a.ctl("backups", "on", "--backup-dir", new), f"{old} still contains")
         for former in second, third:
-            says(a.ctl("destroy", "secret"), f"backups in {former}")
+            says(a.ctl("destroy", "secret", "--yes"), f"backups in {former}")
         run(["sh", "-c", "\n".join(re.findall("run:\n  (rm .*)", a.ctl("backups")))], env.dir)
         equal([any(d.glob("*.backup")) for d in (first, second, third)], [True, False, False], "where backups are left")
-        check(str(second) not in a.ctl("backups") + a.ctl("destroy", "secret"), "an empty directory is named")
+        check(str(second) not in a.ctl("backups") + a.ctl("destroy", "secret", "--yes"), "an empty directory is named")

@@ -148,7 +148,7 @@ def test_the_old_cluster_is_named_after_a_restore_until_its_hosts_and_data_are_b
         backup.rename(env.dir / "moved.backup")
         check("raftctl merge" not in a.ctl("doctor"), "doctor advises a backup that was moved away")
         (env.dir / "moved.backup").rename(backup)
-        said = a.ctl("leave")
+        said = a.ctl("leave", "--yes")
         check("Keep it" in said and not re.search(r"rm -r \S*/nodes", said), f"leave suggests deleting the data: {said}")
 
 

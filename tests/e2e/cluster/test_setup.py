@@ -88,8 +88,8 @@ def test_hosts_join_with_one_command_and_a_dead_one_is_replaced(env):
 
         c.kill()
         shutil.rmtree(c.data) # the new host has the address of the dead one
-        check("still runs" in c.fail("join", *d.invitation, "--replace", 2, code=1), "a running node was replaced")
-        c.join(a.invite(), "--replace", 3)
+        check("still runs" in c.fail("join", *d.invitation, "--replace", 2, "--yes", code=1), "a running node was replaced")
+        c.join(a.invite(), "--replace", 3, "--yes")
         check_voters(a, 1, 2, 4, c.id)
         equal(color(c), "blue", "the color on the replacement")
 
@@ -162,7 +162,7 @@ def test_a_failed_interrupted_or_killed_join_can_be_repeated(env):
         # The leader cannot connect to the new node, so the join waits.
         cluster.network.nft("b", "add rule ip e2e input ip saddr 10.77.0.1 tcp dport 7001 reject with tcp reset")
         b.launch("join", address, token).wait_said("now receives the data")
-        check("another raftctl" in b.ctl("leave", code=1), "two commands change the host at once")
+        check("another raftctl" in b.ctl("leave", "--yes", code=1), "two commands change the host at once")
         os.killpg(b.proc.pid, signal.SIGINT)
         equal(b.proc.wait(30), 1, "exit code after Ctrl-C")
         check_nothing_is_left(b)
@@ -237,19 +237,19 @@ def test_leave_never_deletes_the_last_copy(env):
         web = cluster.host("web").join(c.invitation, "--mount-only")
         paint(web, "blue")
         equal(set(web.processes()), {"raftctl", "raftfs"}, "the processes of a host without a node")
-        web.ctl("leave")
+        web.ctl("leave", "--yes")
         check_nothing_is_left(web)
 
         c.stop()
         for command in ("leave", "rebuild", "upgrade"): # the cluster needs node 2
             b.ctl(command, code=3)
-        a.ctl("member", "remove", 3)
-        check("kept the data" in c.ctl("leave"), "a host that was removed earlier has deleted its data")
-        a.ctl("leave")
+        a.ctl("member", "remove", 3, "--yes")
+        check("kept the data" in c.ctl("leave", "--yes"), "a host that was removed earlier has deleted its data")
+        a.ctl("leave", "--yes")
         equal(a.proc.wait(10), 0, "exit code of init after leave")
         check_nothing_is_left(a)
 
-        check("last node" in b.ctl("leave", code=1), "leave does not say why it refuses")
+        check("last node" in b.ctl("leave", "--yes", code=1), "leave does not say why it refuses")
         b.ctl("backup", env.dir / "backup")
         b.ctl("leave", "--force")
         kept, = b.data.glob("nodes.left-*/2")
@@ -264,7 +264,7 @@ def test_a_host_that_has_joined_refuses_the_token_of_another_cluster_but_not_an_
         a, b, c = cluster.grow("a", "b", "c")
         other = cluster.host("other").init()
         first_command = b.args
-        a.ctl("member", "remove", c.id)  # this replaces the authority that the first token names
+        a.ctl("member", "remove", c.id, "--yes")  # this replaces the authority that the first token names
         wait_for(lambda: (b.tls / "ca.key").read_text() == (a.tls / "ca.key").read_text() != (c.tls / "ca.key").read_text(), 10,
                  "the new authority")
         b.stop()

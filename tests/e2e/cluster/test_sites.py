@@ -99,7 +99,7 @@ def test_a_switchover_and_the_way_back_lose_no_write_and_no_lock(env):
         with open(web / "lock", "w") as held, open(e / "lock", "w") as other:
             fcntl.flock(held, fcntl.LOCK_EX)
             for target, voters in (d, [d, e, f]), (d, [d, e, f]), (a, [a, b, c]):
-                result = json.loads(b.ctl("switchover", target.name, "--json", "--timeout", slow(10)).split("\nraftctl:")[0])
+                result = json.loads(b.ctl("switchover", target.name, "--json", "--timeout", slow(10), "--yes").split("\nraftctl:")[0])
                 equal(result["voters"], [host.id for host in voters], f"the voters after a switchover to {target.name}")
                 check(result["leader"] in result["voters"] and len(result["standbys"]) == 3, f"the result is {result}")
                 before = load.done()
@@ -115,9 +115,9 @@ def test_a_switchover_and_the_way_back_lose_no_write_and_no_lock(env):
 
         f.kill()
         wait_for(lambda: standbys_of(a)[f.id] > 5, 20, "the dead standby to fall behind")
-        says(a.ctl("switchover", "d", "--timeout", "1", code=1), "node 6", "--without")
+        says(a.ctl("switchover", "d", "--timeout", "1", "--yes", code=1), "node 6", "--without")
         equal(voters_of(a), [a.id, b.id, c.id], "the voters after a refusal")
-        a.ctl("switchover", "d", "--without", "f")
+        a.ctl("switchover", "d", "--without", "f", "--yes")
         equal(voters_of(a), [d.id, e.id], "the voters without f")
 
 
@@ -169,7 +169,7 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
         equal(run([*a.inside, program("raftctl"), *merge], env.dir).returncode, 0, f"exit code of {merge}")
         equal((d / "left").read_text(), "only the old site has this", "the file that was carried over")
 
-        d.ctl("switchover", "a")
+        d.ctl("switchover", "a", "--yes")
         equal(voters_of(a), [a.id, b.id], "the voters after the way back")
         (web / "web" / "new").write_text("back")
 
@@ -213,7 +213,7 @@ def test_rejoin_saves_the_changes_of_a_paused_node(env):
         for _ in range(2):
             says(a.ctl("rejoin", *invitation), r"\d change(s were| was) made only at the old site", r"copy +left\n")
         (a.data / ".rejoin").mkdir()  # as if the command had been killed at its very end
-        d.ctl("switchover", "a")
+        d.ctl("switchover", "a", "--yes")
         says(a.ctl("rejoin", *invitation), "is a voter of cluster", r"copy +left\n")
         says(a.ctl("rejoin", *invitation, code=1), "nothing was changed")
 
@@ -273,7 +273,7 @@ def test_a_single_host_is_replaced_by_its_standby_and_returns(env):
         says(a.ctl("rejoin", *d.invite("--role", "standby")), "no changes that the cluster is missing")
         says(d.ctl("split"), "no split is open")
         check(status_of(a)["nodes"][0]["backup"]["enabled"], "the node no longer reports the daily backups of its host")
-        a.ctl("switchover", "a")
+        a.ctl("switchover", "a", "--yes")
         equal((voters_of(a), (a / "color").read_text()), ([a.id], "blue"), "the voters and the file")
 
 

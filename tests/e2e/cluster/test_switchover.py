@@ -37,8 +37,8 @@ def test_status_drill_and_switchover_agree_on_unconnected_standbys(env):
         reason = "cannot exchange messages with node 3"
         wait_for(lambda: reason in a.ctl("status"), 15, "a warning")
         says(d.ctl("drill", code=1), reason)
-        says(a.ctl("switchover", "d", "--timeout", slow(1), code=1), reason)
-        a.ctl("switchover", "d", "--without", "e")
+        says(a.ctl("switchover", "d", "--timeout", slow(1), "--yes", code=1), reason)
+        a.ctl("switchover", "d", "--without", "e", "--yes")
 
 
 def break_switchover(env, cluster):
@@ -53,7 +53,7 @@ def break_switchover(env, cluster):
     wait_applied(d, a)
     wait_for(lambda: (standbys_of(a)[d.id] or 99) < 1, 10, "a small age")
     hold.touch()
-    command = Proc("switchover", raftctl_argv(a, "switchover", "d"), env.dir / "switchover.txt")
+    command = Proc("switchover", raftctl_argv(a, "switchover", "d", "--yes"), env.dir / "switchover.txt")
     wait_for(lambda: "the voters are being changed" in a.ctl("status", code=None), 10, "the joint configuration")
     cluster.network.cut("d", "a", "b")
     command.kill()
@@ -109,7 +109,7 @@ def test_takeover_succeeds_if_the_switchover_has_finished(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a = cluster.host("a").init()
         d, = join_standbys(cluster, a, "d")
-        a.ctl("switchover", "d")
+        a.ctl("switchover", "d", "--yes")
         a.kill()
         says(d.ctl("takeover", CONFIRM), "already at the main site")
 
@@ -122,7 +122,7 @@ def test_a_switchover_does_not_begin_just_after_the_link_has_failed(env):
         wait_for(lambda: (standbys_of(a)[d.id] or 99) < 1, 10, "a small age")
         says(a.ctl("leave", "--dry-run", code=1), "first run 'raftctl switchover'")
         cluster.network.cut("a", "d")
-        says(a.ctl("switchover", "d", "--timeout", slow(3), code=1), "nothing was changed")
+        says(a.ctl("switchover", "d", "--timeout", slow(3), "--yes", code=1), "nothing was changed")
         a.ctl("set", "color", "blue")
         says(a.ctl("leave", "--dry-run", "--timeout", slow(1), code=1), "no standby can be reached from here")
 

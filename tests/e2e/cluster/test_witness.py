@@ -7,7 +7,6 @@ import sys
 import time
 
 import rawpeer
-import shlex
 from commands import says
 from harness import Cluster, Proc, check, equal, limit, slow, wait_for
 from hosts import HostCluster
@@ -15,7 +14,6 @@ from load import Load
 from managed import ManagedCluster
 from rawpeer import fields, frame, message
 from releases import protocol_of_today
-from terminals import Terminal, showing
 from witnesses import MARKER, add_witness, files_with, start_with_witness, wait_settled
 
 SNAPSHOT, APPEND = 12, 5
@@ -233,15 +231,10 @@ def test_four_nodes_and_a_witness_survive_the_loss_of_a_site(env):
 
 
 @limit(90)
-def test_a_join_with_a_mount_point_asks_before_it_uses_the_token_of_a_witness(env):
+def test_a_join_with_a_mount_point_warns_of_the_token_of_a_witness(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         invitation = cluster.grow("a", "b")[0].invite("--role", "witness")
         w = cluster.host("w")
-        with showing("[#$] ", Terminal(env.dir, command="sh")) as terminal:
-            terminal.type(shlex.join(map(str, w.argv("join", *invitation))) + "; exit\n")
-            terminal.expect(r"(?s)ignores --mount.*\[y/N\] ")
-            terminal.type("\n")
-            equal((terminal.end(), w.data.exists()), (1, False), "the exit code, and whether the host has files")
         w.launch("join", *invitation).wait_said("(?s)ignores --mount.*ready: this host is the witness")
 
 
@@ -262,6 +255,6 @@ def test_the_second_join_invites_a_witness_and_the_commands_know_it(env):
         w.kill()
         wait_for(lambda: f"\nwitness: 3 {w.address}\n" in (a / ".raft/status").read_text(), 10, "the mount to name the witness")
         a.ctl("cert", "create", "service", "--out", env.dir / "service")
-        said = a.ctl("member", "remove", "w")
+        said = a.ctl("member", "remove", "w", "--yes")
         check("locks out" in said and not any(word in said for word in ("invalid", "authority", "mounts")), f"member remove says: {said}")
         cluster.host("c").join(b.invitation)

@@ -40,17 +40,17 @@ def test_clones_of_a_host_that_only_mounts_work_together(env):
             wait_for(lambda: mounts_of_web() == ["ok", "ok"], 15, "both mounts in the status")
 
             check("raftctl leave --clone" in one.ctl("leave", "--force", code=1), "leave does not name the way out")
-            one.ctl("leave", "--clone")
+            one.ctl("leave", "--clone", "--yes")
             wait_for(lambda: mounts_of_web() == ["ok"], 15, "one mount in the status")
             two.ctl("set", "color", "red")
-            check("also affects its templates and clones" in two.ctl("leave"), "the last clone revokes the template's certificate silently")
+            check("also affects its templates and clones" in two.ctl("leave", "--yes"), "the last clone revokes the template's certificate silently")
 
 
 @limit(90)
 def test_a_revoked_host_takes_no_local_writes_and_keeps_its_data(env):
     with ManagedCluster(env.dir, namespaces=["a", "web"], quick_end=True) as cluster:
         a = cluster.host("a").init()
-        check("is not a clone" in a.ctl("leave", "--clone", code=1), "the original leaves as a clone")
+        check("is not a clone" in a.ctl("leave", "--clone", "--yes", code=1), "the original leaves as a clone")
         web = cluster.host("web").join(a.invite(), "--mount-only")
         a.ctl("cert", "revoke", "web")
         web.wait_said("now fail with EACCES")
@@ -60,7 +60,7 @@ def test_a_revoked_host_takes_no_local_writes_and_keeps_its_data(env):
         check("Use 'raftctl rejoin'" in web.said(), web.said())
         if "cannot make" not in web.said():  # the file system has no immutable directories
             equal(errno_of((web.mount / "file").write_text, "local"), "EPERM", "a write while nothing is mounted")
-        check("kept the data and the keys" in web.ctl("leave"), "leave deletes what doctor says that it keeps")
+        check("kept the data and the keys" in web.ctl("leave", "--yes"), "leave deletes what doctor says that it keeps")
 
 
 @limit(90)

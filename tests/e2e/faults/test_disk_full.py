@@ -205,7 +205,7 @@ def test_a_node_that_has_used_up_its_reserve_gets_a_copy_in_place_of_its_store(e
             cluster.ctl("set", keys[-1], "-", data=os.urandom(MIB // 4))
         for key in keys[1:]:
             cluster.ctl("delete", key)
-        cluster.ctl("destroy", keys[1], "--wait", "1", code=None)  # frees the deleted files at once
+        cluster.ctl("destroy", keys[1], "--wait", "1", "--yes", code=None)  # frees the deleted files at once
         cluster.stop(full)
         shutil.rmtree(cluster.data(full) / "store")
         disks[full].sync()  # ZFS frees the space some seconds later

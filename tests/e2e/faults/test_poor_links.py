@@ -296,7 +296,7 @@ def test_a_join_with_a_snapshot_finishes_on_the_worst_link(env):
         store_and_save(a, far, BULK_BYTES)
         a.ctl("set", "secret", "old")
         a.ctl("set", "secret", "new")
-        a.ctl("destroy", "secret")  # truncates the log
+        a.ctl("destroy", "secret", "--yes")  # truncates the log
         node = cluster.hosts["node"] = ManagedHost(env.dir, "node", None)
         node.inside = far.inside  # shares the link with the mount that holds the lock
         link.set(**WORST)

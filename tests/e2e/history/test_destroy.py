@@ -3,15 +3,14 @@
 import ctypes
 import json
 import os
-import pty
 import secrets
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from disks import MIB, SmallDisk, cluster_on_small_disks
 from etcd_api import api_cluster
-from harness import check, equal, errno_of, limit, program, run, sanitizer_env, slow, text_of, wait_for
+from harness import check, equal, errno_of, limit, program, run, text_of, wait_for
 from saved_copies import IMPATIENT, is_stale, wait_saved
+from terminals import on_terminal
 
 LZ4 = ctypes.CDLL("liblz4.so.1")
 
@@ -45,21 +44,14 @@ def compressible(marker):
 
 
 def answer_on_a_terminal(cluster, answer, *args):
-    ours, theirs = pty.openpty()
-    try:
-        os.write(ours, answer)
-        return subprocess.run([program("raftctl"), "--cluster", cluster.toml, *args], stdin=theirs, capture_output=True,
-                              timeout=slow(30), env=sanitizer_env(cluster.directory))
-    finally:
-        os.close(ours)
-        os.close(theirs)
+    return on_terminal(cluster, [program("raftctl"), "--cluster", cluster.toml, *args], answer)
 
 
 def crash_the_leader_in_its_scrub(cluster, leader, paused):
     """The leader keeps its log for a while for the paused follower, so it is killed before its scrub ends."""
     cluster.pause(paused)
     with ThreadPoolExecutor() as pool:
-        command = pool.submit(cluster.ctl, "destroy", "db/password", "--json", "--timeout", "3", code=1, seconds=60)
+        command = pool.submit(cluster.ctl, "destroy", "db/password", "--json", "--timeout", "3", "--yes", code=1, seconds=60)
         wait_for(lambda: "removing old values" in cluster.nodes[leader].said(), 30, "the leader's scrub")
         cluster.kill(leader, paused)
         cluster.start(leader)
@@ -98,9 +90,9 @@ def test_a_destroyed_value_is_in_no_file(env):
         cluster.wait_agreed()
         (cluster.data(leader).parent / f"{leader}.damaged-20260101T000000Z").mkdir()
 
-        check("--recursive" in text_of(cluster.ctl("destroy", "db", code=1)), "a directory is destroyed without --recursive")
-        refused = answer_on_a_terminal(cluster, b"n\n", "destroy", "db/password")
-        check(refused.returncode == 1 and b"[y/N]" in refused.stderr, f"the command does not ask: {text_of(refused)}")
+        check("--recursive" in text_of(cluster.ctl("destroy", "db", "--yes", code=1)), "a directory is destroyed without --recursive")
+        code, said = answer_on_a_terminal(cluster, b"n", "destroy", "db/password")
+        check(code == 1 and "[y/N]" in said, f"the command does not ask: {said}")
         equal(cluster.ctl("get", "db/password").stdout, markers["recent"], "the value after the answer no")
 
         done = crash_the_leader_in_its_scrub(cluster, leader, down)
@@ -119,12 +111,11 @@ def test_a_destroyed_value_is_in_no_file(env):
         equal((release / "other").read_bytes(), other["other"], "the old value of another key")
         mount.stop()
 
-        cluster.ctl("history", "forget", "-r", "/")
+        cluster.ctl("history", "forget", "-r", "/", "--yes")
         check("destroyed" in text_of(cluster.ctl("get", "db/other", "--at", "release", code=1)), "the old value after forget")
         equal(cluster.ctl("get", "db/other").stdout, b"new", "the present value after forget")
-        again = answer_on_a_terminal(cluster, b"y\n", "destroy", "-r", "db")
-        check(again.returncode == 0 and b"3 of 3 nodes" in again.stdout and f"{leader}.damaged-".encode() in again.stdout,
-              f"the second command: {text_of(again)}")
+        code, said = answer_on_a_terminal(cluster, b"y", "destroy", "-r", "db")
+        check(code == 0 and "3 of 3 nodes" in said and f"{leader}.damaged-" in said, f"the second command: {said}")
         cluster.wait_agreed()
         cluster.stop()
         equal(find(env.dir / "cluster" / "data", {**markers, **other}), set(), "the places with a destroyed value at the end")
@@ -162,7 +153,7 @@ def test_only_files_that_concern_the_destroyed_one_are_named(env):
         for script in ("sed -i s/0/1/ settings key.pub", "sed -i s/1/2/ settings key.pub", "sed -i s/0/1/ both key; sed -i s/1/2/ both key",
                        "echo x >other.tmp; rm other.tmp"):
             equal(run(["setsid", "--wait", "sh", "-c", script], env.dir, cwd=mount.path).returncode, 0, f"exit code of {script}")
-        named = {file["key"] for file in json.loads(cluster.ctl("destroy", "key", "--json").stdout)["possible_copies"]}
+        named = {file["key"] for file in json.loads(cluster.ctl("destroy", "key", "--json", "--yes").stdout)["possible_copies"]}
         equal(named, {".key.swp"}, "the possible copies")
 
 
@@ -176,10 +167,10 @@ def test_the_command_names_a_node_that_lacks_space_for_its_scrub(env):
         wait_for(lambda: any((cluster.data(full) / "store").glob("*.sst")), 20, "a flush")
         disks[full].wait_settled()
         disks[full].fill()
-        done = cluster.ctl("destroy", "key0", "--wait", "8", "--json", code=1, seconds=40)
+        done = cluster.ctl("destroy", "key0", "--wait", "8", "--json", "--yes", code=1, seconds=40)
         said = done.stderr.decode()
         check(not json.loads(done.stdout)["complete"], "the report says that the full node has finished")
         check(f"waiting for node {full} to scrub its disk" in said, f"the command shows no progress: {said}")
         check(f"still waiting for node {full}, which has only" in said and "\\" not in said, said)
         disks[full].empty()
-        cluster.ctl("destroy", "key0", seconds=60)
+        cluster.ctl("destroy", "key0", "--yes", seconds=60)

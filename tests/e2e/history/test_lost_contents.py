@@ -32,7 +32,7 @@ def test_undo_and_revert_ask_before_they_lose_contents(env):
         equal(c.ctl("get", "meta/old").stdout, b"changed", "the value after the answer no")
         is_silent(c, "revert meta/on --to s")
         equal(on_terminal(c, b"n", "revert meta/old --to s --force")[0], 0, "the exit code with --force")
-        says(c.ctl("revert", "meta", "--to", "s", code=1), "of meta/new will be permanently lost", "--force")
+        says(c.ctl("revert", "meta", "--to", "s", code=1), "of meta/new will be permanently lost", "--yes")
         done = c.ctl("revert", "meta", "--to", "s", "--json", "--force")
         says(done, "of meta/new will be permanently lost")
         equal([s["key"] for s in json.loads(done.stdout)["steps"] if s.get("loses_contents")], ["meta/new"], "the lost files")
@@ -65,10 +65,10 @@ def test_destroy_prints_the_commands_for_copies_that_stay(env):
             c.ctl("set", key, "secret")
         ctl("snapshot create s")
         c.ctl("delete", "db/.it's.swp")
-        report = json.loads(c.ctl("history", "forget", "db/it's", "--json").stdout)
+        report = json.loads(c.ctl("history", "forget", "db/it's", "--json", "--yes").stdout)
         equal((report["destroyed_copies"], report["possible_copies"]), ([{"key": "db/.it's.swp"}], [{"key": "db/it's~"}]), "the copies")
         check("destroyed" in text_of(c.ctl("get", "db/.it's.swp", "--at", "s", code=1)), "the swap file is readable")
-        commands = [shlex.split(line) for line in text_of(c.ctl("destroy", "db/it's")).splitlines() if "raftctl destroy" in line]
+        commands = [shlex.split(line) for line in text_of(c.ctl("destroy", "db/it's", "--yes")).splitlines() if "raftctl destroy" in line]
         equal(commands, [["raftctl", "destroy", "db/it's~", "--cluster", str(c.toml)]], "the printed commands")
 
 

@@ -40,7 +40,7 @@ def check_risk(env, cluster, command, risk):
     key, (member, words) = f"{command}-{risk}", RISKS[risk]
     top = make_tree(cluster.mounts["a"] / key, {"a": "1", "b": "2"})
     if risk == "metadata":
-        cluster.ctl("history", "metadata", key)
+        cluster.ctl("history", "metadata", key, "--yes")
     cluster.ctl("snapshot", "create", key)
     cluster.ctl("set", f"{key}/new", "-", data=b"x" * (2 << 20 if risk == "large" else 5))
     source = make_tree(env.dir / key, {"new": "other"} if command == "import" else {"a": "1", "b": "2"})
@@ -49,10 +49,11 @@ def check_risk(env, cluster, command, risk):
     with ExitStack() as stack:
         if risk == "lock":
             fcntl.flock(stack.enter_context((top / "new").open()), fcntl.LOCK_EX)
-        code, said = on_terminal(cluster, b"n\nn", " ".join(map(str, [command, *args])), typed=True)
+        code, said = on_terminal(cluster, b"n\nn", " ".join(map(str, [command, *args])))
         check(code == 1 and words in said and "Continue?" in said, f"{key} on a terminal exits with {code}: {said}")
+        check(b"add --yes" in cluster.ctl(command, *args, code=1).stderr, f"{key} in a script does not name --yes")
         equal((top / "new").read_text(), before, f"the file after a no to {key}")
-        done = cluster.ctl(command, *args, "--json", *(["--force"] if command in ("undo", "revert") else []))
+        done = cluster.ctl(command, *args, "--json", "--yes")
     check(words in done.stderr.decode(), f"{key} in a script says: {done.stderr}")
     equal([f["key"] for f in json.loads(done.stdout)[member]], [f"{key}/new"], f"the member {member} of {key}")
     check(not (top / "new").exists() or (top / "new").read_text() == "other", f"{key} has changed nothing")
@@ -72,7 +73,7 @@ def test_a_terminal_chooses_between_a_command_and_its_job(env):
         for answer, wanted in (b"y", {"conf", "one"}), (b"j\ny", {"conf"}):
             top = make_tree((cluster.mounts.get("a") or cluster.mount()) / answer[:1].decode(), {"conf": "1"})
             in_own_job("touch one; touch two", top)
-            code, said = on_terminal(cluster, answer, f"undo {top.name}", typed=True)
+            code, said = on_terminal(cluster, answer, f"undo {top.name}")
             check(code == 0 and re.search(r"was run by .* touch at", said), f"undo exits with {code}: {said}")
             equal(set(os.listdir(top)), wanted, f"the files after the answer {answer}")
 

@@ -17,7 +17,7 @@ def who(o):
 
 
 def shown(cluster, *args):
-    return on_terminal(cluster, b"", " ".join(map(str, args)))[1].rstrip("\0").replace("\r", "").lstrip("\n")
+    return on_terminal(cluster, b"", " ".join(map(str, args)), typed=False)[1].rstrip("\0").replace("\r", "").lstrip("\n")
 
 
 def test_watch_and_lock_list_name_the_host_the_user_and_the_program(env):

@@ -12,6 +12,7 @@ import subprocess
 from clusters import certified, set_many, with_history
 from harness import check, equal, limit, program, wait_for
 from limited_rights import User, lacks
+from terminals import type_into_shell
 from trees import describe
 
 # user::rw- user:7:r-- group::r-- mask::r-- other::---
@@ -221,7 +222,8 @@ def test_undo_takes_back_one_command_and_overwrites_nothing(env):
 def answer_yes_after(cluster, action, *args):
     """Run raftctl on a terminal, and call `action` while it asks. Returns its exit code and output."""
     ours, theirs = pty.openpty()
-    with subprocess.Popen([program("raftctl"), "--cluster", cluster.toml, *args], stdin=theirs, stdout=theirs, stderr=theirs) as p:
+    shell = type_into_shell(ours, [program("raftctl"), "--cluster", cluster.toml, *args])
+    with subprocess.Popen(shell, stdin=theirs, stdout=theirs, stderr=theirs) as p:
         os.close(theirs)
         said = b""
         try:
@@ -253,7 +255,7 @@ def test_a_large_change_asks_first_and_can_be_continued(env):
             os.rename(mount / f"big/link{i}", mount / f"big/moved{i}")
         before = describe(mount / "big")
         removal = ctl.json("delete --recursive big")["index"]
-        ctl("undo big", "not atomic", "add --force", code=1)
+        ctl("undo big", "not atomic", "add --yes", code=1)
         ctl("quota set / --inodes 800")
         wait_for(lambda: ctl.json("quota get /")["inodes"] < 5, 10, "the removed tree is freed")
         said = ctl("undo big --force", f"To continue:\n  raftctl undo {removal}", code=1)

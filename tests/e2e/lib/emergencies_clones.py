@@ -26,7 +26,7 @@ def cloned_host(night):
         clone.wait_said("is mounted at")
         for command in ["rebuild"], ["move"], ["backups", "now"]:
             check("is a clone" in clone.ctl(*command, code=1), f"{command} does not recognize the clone")
-        check("is not a clone" in original.ctl("leave", "--clone", code=1), "the original leaves as a clone")
+        check("is not a clone" in original.ctl("leave", "--clone", "--yes", code=1), "the original leaves as a clone")
         warning = night.find(original, f"a clone of node {original.id} is running on {clone.ip}", at_once=False, result="warning")
         where = f"# on {clone.ip}, and not on the original; renames the data and the keys of the host, and deletes nothing"
         equal(warning.steps, [(None, f"raftctl leave --clone --data-dir {clone.data}  {where}")], "the advice on the original")

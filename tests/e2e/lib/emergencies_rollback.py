@@ -140,4 +140,4 @@ def keep_single_node(night):
     equal(a.ctl("extract", f"{copies}/majority-last.backup", "late-2"), "late", "the last change that was given up")
     equal(list(a.members().values()), ["voter"] * 3, "the members")
     wait_for(lambda: a.ctl("split", code=1).count("not merged\n") == 2, 30, "both other nodes to report their changes")
-    a.ctl("split", "close", "--discard")
+    a.ctl("split", "close", "--discard", "--yes")

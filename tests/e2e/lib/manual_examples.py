@@ -5,6 +5,7 @@ import re
 import signal
 
 from harness import BIN, TREE, Proc, check, equal, run, text_of, wait_for
+from terminals import on_terminal
 
 PRIVATE_DIRECTORIES = """
 hostname "$1"
@@ -49,6 +50,12 @@ class Host:
         check(done.returncode == code and all(part in " ".join(said.split()) for part in parts),
               f"{line} on {self.name}: wanted exit code {code} and {parts}, got {done.returncode}: {said}")
         return said
+
+    def confirm(self, line, *parts):
+        """Type a line on a terminal, and answer its question with yes."""
+        code, said = on_terminal(self, line, b"y", self.shell[:-2], self.env)
+        check(code == 0 and all(part in " ".join(said.split()) for part in (*parts, "[y/N]")),
+              f"{line} on {self.name}: wanted a question and {parts}, got exit code {code}: {said}")
 
     def start(self, line):
         self.procs.append(Proc(line, [*self.shell, line], self.directory.parent / f"{self.name}-{len(self.procs)}.log", self.env))

@@ -10,9 +10,11 @@ from dataclasses import dataclass, field
 
 from harness import BIN, TREE, Failure, Proc, check, equal, run, slow, text_of, wait_for
 from managed import JOIN_COMMAND
+from terminals import on_terminal
 
 DESTRUCTIVE = re.compile(r"raftctl (rebuild|recover|leave|member remove)|--rebuild|--replace|--restore")
 CONFIRMATION = re.compile(r"add (--yes-\S+)")
+NEEDS_PERSON = "this needs confirmation"
 
 
 def patterns_in(cell):
@@ -168,16 +170,21 @@ class OnCall:
         done = self.shell(place, command)
         if confirmation := CONFIRMATION.search(text_of(done)):
             done = self.shell(place, f"{command} {confirmation[1]}")
-        check(done.returncode == 0 or command == "raftctl doctor", f"{command} has failed: {text_of(done)}")
-        if invitation := JOIN_COMMAND.search(text_of(done)):
+        code, said = done.returncode, text_of(done)
+        if NEEDS_PERSON in said:
+            code, said = on_terminal(self, command, b"y", place.inside, self.environment(place))
+            said = said.replace("\r\n", "\n")
+        check(code == 0 or command == "raftctl doctor", f"{command} has failed: {said}")
+        if invitation := JOIN_COMMAND.search(said):
             self.invitation = invitation.groups()
-        return text_of(done)
+        return said
 
     def start_host(self, host, command):
         if host.proc.running():
             host.proc.wait(30, "the end of the earlier raftctl --foreground")
         host.said_before = len(host.proc.said())
-        host.proc = Proc(f"host {host.name}", [*host.inside, *shlex.split(command)], host.log, {"PATH": self.path})
+        words = shlex.split(command) + (["--yes"] if "--replace" in command else [])  # the host's process has no terminal
+        host.proc = Proc(f"host {host.name}", [*host.inside, *words], host.log, {"PATH": self.path})
         return host.wait_said("ready: |already belongs(?s:.*)is mounted at")[0]
 
     # the rows of the table

@@ -12,8 +12,8 @@ def says(done, *parts):
     check(all(part in done.stderr.decode() for part in parts), f"{parts} is not in {text_of(done)!r}")
 
 
-def on_terminal(cluster, answer, line, typed=False):
-    """Sends `answer` in advance, as a script does unless `typed` is set. Returns the exit code, and what the terminal shows."""
+def on_terminal(cluster, answer, line, typed=True):
+    """Sends `answer` in advance. Without `typed`, the command runs as in a script. Returns the exit code, and what the terminal shows."""
     ours, theirs = pty.openpty()
     try:
         argv = [*cluster.inside("control"), program("raftctl"), "--cluster", cluster.toml, *line.split()]
@@ -32,8 +32,11 @@ def on_terminal(cluster, answer, line, typed=False):
 
 
 def asks(cluster, line, *parts):
-    code, shown = on_terminal(cluster, b"n", line, typed=True)
+    """A person is asked, and can refuse. A script fails, and learns of --yes."""
+    code, shown = on_terminal(cluster, b"n", line)
     check(code == 1 and all(part in shown for part in (*parts, "[y/N]")), f"{line}: exit code {code}: {shown}")
+    refused = cluster.ctl(*line.split(), code=None)
+    check(refused.returncode in (1, 2) and b"--yes" in refused.stderr, f"{line} in a script: {refused.returncode}: {text_of(refused)}")
 
 
 def is_silent(cluster, *lines):

@@ -155,7 +155,7 @@ class Features:
         self.ctl("delete", "--recursive", f"{key}/tree")
         self.ctl("set", f"{key}/conf", "third conf")
         if destroy:
-            self.ctl("destroy", f"{key}/secret")
+            self.ctl("destroy", f"{key}/secret", "--yes")
 
     # Describing. Tables with names are lists, because samples.known_fields() ignores new keys of a dict.
 

@@ -68,9 +68,9 @@ def use(cluster, manifest):
     cluster.start(1)
     wait_split(cluster.output, manifest["split"])
     cluster.ctl("get", "late", code=1)
-    cluster.ctl("split", "close", code=1)
+    cluster.ctl("split", "close", "--yes", code=1)
 
-    cluster.ctl("merge", cluster.data(2) / unmerged["backup"], "--after", unmerged["after"])
+    cluster.ctl("merge", cluster.data(2) / unmerged["backup"], "--after", unmerged["after"], "--yes")
     equal(cluster.ctl("get", "late").stdout, LATE, "a merged key")
     wait_states(cluster.output, {3: "silent"})
     cluster.start(3)  # its log has no more than the merged backup

@@ -51,7 +51,7 @@ def advice_of(host, command):
 
 
 def merge_as_advised(host, code=0):
-    return host.ctl(*advice_of(host, "merge"), code=code)
+    return host.ctl(*advice_of(host, "merge"), "--yes", code=code)
 
 
 def raftctl_argv(host, *args):

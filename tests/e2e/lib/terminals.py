@@ -76,17 +76,20 @@ def showing(pattern, terminal):
 
 
 def type_into_shell(master, argv):
-    """Type `argv` on a terminal. Returns the arguments of an interactive shell that runs it there, and exits with its status."""
+    """Type `argv`, or a line of the shell, on a terminal. Returns the arguments of an interactive shell that runs it there, and exits
+    with its status."""
     os.write(master, b'eval "$LINE"; exit\n')  # the terminal's echo must not contain the arguments
-    return ["env", f"LINE={shlex.join(map(str, argv))}", "PS1=", "dash", "-i", "+m"]
+    line = argv if isinstance(argv, str) else shlex.join(map(str, argv))
+    return ["env", f"LINE={line}", "PS1=", "dash", "-i", "+m"]
 
 
-def on_terminal(host, argv, answer):
-    """Returns the exit code and the output."""
+def on_terminal(host, argv, answer, inside=(), env=None):
+    """Type a command into a shell, and `answer` to its question. Returns the exit code and the output."""
     ours, theirs = pty.openpty()
+    shell = [*map(str, inside), *type_into_shell(ours, argv)]
     os.write(ours, answer + b"\n")
-    code = subprocess.run([str(a) for a in argv], stdin=theirs, stdout=theirs, stderr=theirs, timeout=slow(30),
-                          env=sanitizer_env(host.directory)).returncode
+    code = subprocess.run(shell, stdin=theirs, stdout=theirs, stderr=theirs, timeout=slow(60),
+                          env=sanitizer_env(host.directory, env)).returncode
     os.write(theirs, b"\0")
     said = b""
     while not said.endswith(b"\0"):

@@ -3,15 +3,15 @@
 import fcntl
 import json
 import os
-import pty
 import re
 import socket
 import subprocess
 from contextlib import ExitStack
 
 from disks import SmallDisk
-from harness import FULL, SLOW, check, equal, errno_of, limit, program, slow, text_of, wait_for
+from harness import FULL, SLOW, check, equal, errno_of, limit, program, text_of, wait_for
 from managed import ManagedCluster
+from terminals import on_terminal
 
 TWO_VOTERS = "the cluster has two voters"
 
@@ -36,17 +36,6 @@ def check_no_warnings(*hosts):
         equal(re.findall(rf"^\S+ \S+ [WE] (?!.*(?:{slowness})).*", host.said(), re.M), [], f"warnings of host {host.name}")
 
 
-def leave_on_a_terminal(host, answer):
-    """Returns the exit code."""
-    ours, theirs = pty.openpty()
-    os.write(ours, answer)
-    argv = [program("raftctl"), "--data-dir", host.data, "leave"]
-    code = subprocess.run(argv, stdin=theirs, stdout=theirs, stderr=theirs, timeout=slow(40)).returncode
-    os.close(theirs)
-    os.close(ours)
-    return code
-
-
 def check_names(a, b, web):
     wait_mounts(a, a="ok", b="ok", c="ok", web="ok")
     text = a.ctl("status")
@@ -67,7 +56,7 @@ def check_leave_names_what_it_breaks(host):
         os.setxattr(job.fileno(), "user.raft.owner", b"open")
         expect(host.ctl("leave", "--dry-run"), "survives no more failures: 2 of 2", TWO_VOTERS, "has 1 connection$",
                rf"programs .*\(pid {os.getpid()}\)", f"locks .*: {host / 'job'}", f"mount owns, .*: {host / 'job'}")
-        equal(leave_on_a_terminal(host, b"n\n"), 1, "exit code of a leave that was not confirmed")
+        equal(on_terminal(host, [program("raftctl"), "--data-dir", host.data, "leave"], b"n")[0], 1, "exit code of a leave that was not confirmed")
         os.fstat(job.fileno())
     equal(host.members(), {1: "voter", 2: "voter", 3: "voter"}, "members")
 
@@ -90,14 +79,14 @@ def test_the_life_of_a_cluster_with_names_and_mounts(env):
             a.wait_said("W raftd 1: node 3 is not reachable")
         new, invitation = cluster.host("new"), a.invite()
         for unknown in ("9", "web"):
-            expect(new.fail("join", *invitation, "--replace", unknown, code=1), f"there is no node {unknown}")
-        new.join(invitation, "--replace", "c", "--name", "c")
+            expect(new.fail("join", *invitation, "--replace", unknown, "--yes", code=1), f"there is no node {unknown}")
+        new.join(invitation, "--replace", "c", "--name", "c", "--yes")
         equal(a.members(), {1: "voter", 2: "voter", 4: "voter"}, "members; the failed attempts must not use up an id")
         wait_mounts(a, a="ok", b="ok", c="ok", web="ok")
 
         (new / "note").write_text("new")
         equal(os.getxattr(a / "note", "user.raft.author"), b"c (uid %d)" % os.getuid(), "the author")
-        expect(new.ctl("leave"), TWO_VOTERS)
+        expect(new.ctl("leave", "--yes"), TWO_VOTERS)
         check_no_warnings(new)
         expect(a.ctl("status"), "^warning: " + TWO_VOTERS)
         expect(a.ctl("member", "list"), TWO_VOTERS)
@@ -113,8 +102,8 @@ def test_hosts_leave_without_warnings(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b = cluster.grow("a", "b")
         web = cluster.host("web").join(b.invitation, "--mount-only")
-        web.ctl("leave")
-        a.ctl("leave")  # the leader
+        web.ctl("leave", "--yes")
+        a.ctl("leave", "--yes")  # the leader
         equal(mounts(b), {"b": "ok"}, "the mounts")
         check_no_warnings(a, b, web)
 

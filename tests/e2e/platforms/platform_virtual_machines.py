@@ -45,7 +45,7 @@ def restore_a_follower_with_its_memory(cluster, guest):
 
 
 def make_a_host_of_the_clone(cluster, clone):
-    clone.must("raftctl leave --clone; rm -r /var/lib/raftfs/*.left-*")
+    clone.must("raftctl leave --clone --yes; rm -r /var/lib/raftfs/*.left-*")
     equal(cluster.a.members(), dict.fromkeys([1, 2, 3], "voter"), "the members after the clone has left")
     # The clone only mounts. As a fourth voter, it would make each write wait for an emulated CPU.
     clone.must(f"raftctl join --mount-only --timeout 60 {shlex.join(cluster.a.invite())}; echo blue >/mnt/raft/color", 240)

@@ -41,7 +41,7 @@ def test_a_certificate_from_an_old_authority_has_not_expired(env):
         a, b = cluster.grow("a", "b")
         cert = a.tls / "host.pem"
         old = cert.read_bytes()
-        b.ctl("leave")
+        b.ctl("leave", "--yes")
         b.proc.wait(30)
         wait_for(lambda: cert.read_bytes() != old, 20, "a certificate from the new authority")
         a.stop()

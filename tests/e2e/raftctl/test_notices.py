@@ -19,13 +19,14 @@ def said_by(host, line, *parts, code=0):
 
 
 def check_question(host, line, notice):
-    """The answer no must change nothing."""
+    """Neither the answer no nor a script without --yes may change anything."""
     def state():
         return [json.loads(host.ctl(kind, "list", "--json")) for kind in ("access", "group", "cert", "token")]
 
     before = state()
     code, said = on_terminal(host, [program("raftctl"), "--data-dir", host.data, *line.split()], b"n")
     check(code == 1 and notice in said and "[y/N]" in said and said.count("nothing was changed") == 1, f"{line}: exit code {code}: {said}")
+    check("add --yes" in host.ctl(*line.split(), code=1), f"{line} in a script does not name --yes")
     equal(state(), before, f"the rules, groups, certificates and tokens after {line} was declined")
 
 
@@ -51,7 +52,7 @@ def test_a_change_of_rights_says_what_else_it_opens_or_deletes(env):
 
         # Everyone's rule hides the gain in app/conf itself, but not further down.
         a.ctl(*"access grant everyone write app".split())
-        equal(said_by(a, "access revoke everyone app/conf/sub").count("there is no directory"), 1, "notices of a script")
+        equal(said_by(a, "access revoke everyone app/conf/sub --yes").count("there is no directory"), 1, "notices of a script")
         check_question(a, "access reset app/conf", "web may read and write /app/conf/sub")
         check_question(a, "group remove web", "deletes its rules: write in /app, read in /app/conf")
         a.ctl(*"access grant web1 read db".split())
@@ -129,5 +130,5 @@ def test_the_removal_of_a_node_names_its_host_and_the_tokens(env):
         code, said = on_terminal(new, new.argv("join", *a.invite(), "--replace", "c"), b"n")
         check(code == 1 and "also locks out host c" in said and "[y/N]" in said, f"join --replace: exit code {code}: {said}")
         equal(len(a.members()), 3, "the number of members")
-        said_by(a, "member remove c", "also locks out host c")
+        said_by(a, "member remove c --yes", "also locks out host c")
         equal(len(a.members()), 2, "the number of members")

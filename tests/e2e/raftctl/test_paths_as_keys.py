@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import Cluster, check, equal, errno_of, limit, program, run, text_of
 from managed import ManagedCluster
-from questions import asks
+from questions import asks, on_terminal
 
 # (command, regular expression for its output, [(command with keys, regular expression for its output afterwards)]).
 # {file} and {dir} are spelled in each way, and {key} is the directory's key. The rows run in this order.
@@ -51,8 +51,8 @@ TAKE_KEYS = [
     ("access revoke web {dir}", "", [("access list", r"\A(?![\s\S]*/{key} +.*web +read)")]),
     ("access grant db read {dir}", "", []),
     ("access reset {dir}", "", [("access list", r"\A(?![\s\S]*/{key} )")]),
-    ("history forget {file}", "^{key}/file: destroyed", []),
-    ("destroy {file}", "^{key}/file: destroyed", [("ls {key}", r"\A\Z")]),
+    ("history forget {file} --yes", "^{key}/file: destroyed", []),
+    ("destroy {file} --yes", "^{key}/file: destroyed", [("ls {key}", r"\A\Z")]),
     ("log {file}", "removed +{key}/file", []),
 ]
 TAKE_NO_KEY = """reconfigure
@@ -146,11 +146,11 @@ def test_a_key_that_exists_keeps_its_meaning_and_a_bare_name_is_explained(env):
         (mount / "app/gone").unlink()
         for command in ("get", "delete", "destroy", "log", "undo", "watch", "show"):
             says(ctl(cluster, mount / "app", command, "secret", code=1), "current directory", "./secret", "app/secret")
-        says(ctl(cluster, mount / "app", "destroy", "gone", code=1), "./gone")
+        says(ctl(cluster, mount / "app", "destroy", "gone", "--yes", code=1), "./gone")
         says(ctl(cluster, mount / "app", "set", "secret", "new"), "new key", "./secret")
         equal((mount / "app/secret").read_text(), "the file app/secret", "the file in the current directory")
         says(ctl(cluster, cluster.directory, "get", "cluster.toml", code=1), "current directory has a file")
-        check(b"nothing to destroy" in ctl(cluster, "/", "destroy", "typo").stdout, "destroy does not say that it has found nothing")
+        check(b"nothing to destroy" in ctl(cluster, "/", "destroy", "typo", "--yes").stdout, "destroy does not say that it has found nothing")
 
 
 def test_a_symbolic_link_is_never_taken_for_an_absent_key(env):
@@ -169,9 +169,9 @@ def test_a_symbolic_link_is_never_taken_for_an_absent_key(env):
         says(done, "former is a symbolic link")
         says(ctl(cluster, "/", "destroy", mount / "out/x", code=2), "leads to /usr/x")
         says(ctl(cluster, "/", "destroy", mount / "loop/x", code=2), "too many symbolic links")
-        says(ctl(cluster, "/", "destroy", mount / "current"), "current is a symbolic link to v2", "keeps all its values")
+        says(ctl(cluster, "/", "destroy", mount / "current", "--yes"), "current is a symbolic link to v2", "keeps all its values")
         equal((mount / "v2/password").read_text(), "secret", "the link's target")
-        done = ctl(cluster, "/", "destroy", "-r", mount / "v2")
+        done = ctl(cluster, "/", "destroy", "-r", mount / "v2", "--yes")
         says(done, "v2/far is a symbolic link to ../other")
         check(b"near" not in done.stderr, f"a link to a destroyed file is reported: {text_of(done)}")
 
@@ -204,19 +204,18 @@ def test_the_current_directory_may_be_removed_but_not_renamed_elsewhere(env):
         says(done, "renamed")
 
 
-def test_slips_that_would_create_a_stray_key_get_a_question(env):
+def test_slips_that_would_create_a_stray_key_get_a_warning(env):
     with env.cluster(1) as cluster:
         cluster.ctl("set", "app/in/file", "inner")
         cluster.ctl("set", "file", "top")
         mount = cluster.mount()
-        asks(cluster, "set /usr/typo/flag on", "not in a raftfs mount")
-        asks(cluster, "history off -y", "-y is treated as a name here, not as an option")
+        says(cluster.ctl("set", "/usr/typo/flag", "on"), "not in a raftfs mount")
         os.chdir(mount / "app")
         try:
-            asks(cluster, "set in/new value", "./in/new")
+            says(cluster.ctl("set", "in/new", "value"), "./in/new")
             asks(cluster, "revert --to 1s-ago", "the whole tree")
             os.chdir("in")
-            asks(cluster, "set file value", "./file")
+            check("./file" in on_terminal(cluster, b"", "set file value")[1], "there is no warning for a key that exists")
         finally:
             os.chdir("/")
         equal(cluster.ctl("set", "--", "-f", "-x").stderr, b"", "the notice for a name after --")

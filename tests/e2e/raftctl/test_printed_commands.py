@@ -41,7 +41,7 @@ def test_commands_for_keys(env):
         here, key = ["--cluster", c.toml], f"{AWKWARD}/\x01key"
         for name in key, f"{key}~":
             c.ctl("set", name, "x")
-        said = text_of(c.ctl("get", AWKWARD, code=1)) + text_of(c.ctl("destroy", key))
+        said = text_of(c.ctl("get", AWKWARD, code=1)) + text_of(c.ctl("destroy", key, "--yes"))
         check_pasted(env, said, [["raftctl", "ls", AWKWARD, *here], ["raftctl", "destroy", f"{key}~", *here]])
 
 
@@ -51,7 +51,7 @@ def test_names_in_the_other_sentences(env):
         for name in names:
             c.ctl("set", name, "x")
             c.ctl("set", f"{name}~", "x")
-            said += text_of(c.ctl("destroy", name))
+            said += text_of(c.ctl("destroy", name, "--yes"))
         said += "".join(text_of(c.ctl("undo", "--", f"no/{name}", code=1)) for name in NAMES)
         check_pasted(env, said, [["raftctl", "destroy", f"{name}~", "--cluster", c.toml] for name in names])
         c.ctl("set", "q;harm;>x/file", "x")
@@ -101,7 +101,7 @@ def test_commands_for_a_host(env):
         a.data = env.dir / "data=~"  # init refuses other special characters
         a.init().ctl("set", f"{AWKWARD}/file", "x")
         a.ctl("backups", "now")
-        said = a.ctl("access", "grant", "web", "read", f"a>victim {AWKWARD}") + offers_in(a.ctl("leave", code=1))
+        said = a.ctl("access", "grant", "web", "read", f"a>victim {AWKWARD}") + offers_in(a.ctl("leave", "--yes", code=1))
         check("# deletes the data and the keys of the host if" in said, said)
         check_pasted(env, said, [["raftctl", "group", "add", "web", "NAME", "--cluster", a.data],
                                  ["raftctl", "access", "revoke", "everyone", "/", "--cluster", a.data],

@@ -29,7 +29,7 @@ WORKS = [
     ("ls -l deep/er", ENTRY, []),
     ("watch --from 1 --count 2", r"\d+ create color v\d+\n\d+ modify color v\d+\n", "index kind key version inode"),
     ("txn {dir}/txn", r"done at index \d+: 2 changes\n", "done index changes"),
-    ("destroy absent", r"(?s)absent: no such key in the current tree or in the history.* have scrubbed .* backups.*",
+    ("destroy absent --yes", r"(?s)absent: no such key in the current tree or in the history.* have scrubbed .* backups.*",
      "key complete index files nodes beyond_reach"),
     ("log color -n 1", r" *\d+  .*  changed  color\n", []),
     ("diff number --from now", "", []),

@@ -38,7 +38,7 @@ def test_every_option_for_seconds_takes_a_duration(env):
         check(0.05 <= took < 10, f"bench --seconds 50ms took {took} s")
         c.mount(options="read=available,timeout=1m,patience=500ms")
         c.ctl("set", "secret", "x")
-        c.ctl("destroy", "secret", "--wait", "5m")
+        c.ctl("destroy", "secret", "--wait", "5m", "--yes")
         c.ctl("suspend", 1, "10ms")
 
 
@@ -91,7 +91,7 @@ def test_history_set_asks_before_it_deletes_versions(env):
         equal((history(c)["keep_seconds"], history(c)["bytes_max"]), (180 * 86400, 10 << 20), "the limits after no")
         equal(on_terminal(c, b"y", "history set --keep 3h")[0], 0, "exit code after yes")
         equal(on_terminal(c, b"n", "history set --keep 2h --yes")[0], 0, "exit code with --yes")
-        says(c.ctl("history", "set", "--keep", "6m"), "from 2 hours to 6 minutes")
+        says(c.ctl("history", "set", "--keep", "6m", "--yes"), "from 2 hours to 6 minutes")
         equal(history(c)["keep_seconds"], 360, "the limit that a script has set")
         is_silent(c, "history set --keep 6m", "history set --keep 7m")
 
@@ -103,7 +103,7 @@ def test_a_mode_asks_before_snapshots_lose_contents(env):
         for line in ("history metadata", "history metadata app", "history off app"):
             asks(c, line, "lost from the existing snapshots")
         is_silent(c, "history on app/sub", "history inherit app/sub", "history on app/sub")
-        says(c.ctl("history", "metadata", "app"), "lost from the existing snapshots")
+        says(c.ctl("history", "metadata", "app", "--yes"), "lost from the existing snapshots")
         asks(c, "history inherit app/sub", "lost from the existing snapshots")
         equal(on_terminal(c, b"n", "history off app")[0], 0, "exit code where no contents are kept already")
 
@@ -112,6 +112,6 @@ def test_quota_set_asks_before_it_removes_the_other_limit(env, shared):
     c, key = shared.cluster, shared.fresh()[0].name
     is_silent(c, f"quota set {key} --bytes 1M", f"quota set {key} --bytes 2M", f"quota set {key} --bytes 1M --inodes 50")
     asks(c, f"quota set {key} --bytes 2M", "add --inodes 50")
-    says(c.ctl("quota", "set", f"/{key}", "--inodes", 60), "removes the limit of 1048576 bytes")
+    says(c.ctl("quota", "set", f"/{key}", "--inodes", 60, "--yes"), "removes the limit of 1048576 bytes")
     check("bytes_max" not in json.loads(c.ctl("quota", "get", key, "--json").stdout), "the notice is wrong")
     is_silent(c, f"quota remove {key}")

@@ -126,7 +126,7 @@ def test_one_of_three_timers_renews_and_only_root_on_a_proxy_has_the_key(env):
 
         check("site.pem" in web1.must("raftctl log certificate"), "the history lacks the changes")
         check(web1.run(f"raftctl get certificate/site.pem --at {point}").returncode != 0, "the history has the old key")
-        web1.must("raftctl history forget certificate/site.pem")
+        web1.must("raftctl history forget certificate/site.pem --yes")
         wait_for(lambda: not any(files_with(host, old_key) for host in site.hosts), 20, "the old key to vanish from all disks", every=0.5)
 
         before = served_by(web2)

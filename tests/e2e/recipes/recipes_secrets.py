@@ -69,7 +69,7 @@ def test_the_service_restarts_for_a_change_and_for_nothing_else(env):
         set_password(n1, "")
         app.eventually("systemctl is-failed demo")
         n1.must("umask 077; mkdir /tmp/new; cd /tmp/new; echo third >password; echo TOKEN=third >env; echo odd >'-an odd name'; "
-                "raftctl deploy . secrets/demo")
+                "raftctl deploy . secrets/demo --yes")
         wait_for_secrets(app, "third", "third")
 
         pid = app.must(f"echo {PID}")
@@ -148,7 +148,7 @@ def test_a_leaked_secret_is_replaced_and_erased_on_every_host(env):
         equal(app.must(f"raftctl get secrets/demo/password --at {point}"), leaked, "the value in the history")
 
         set_password(n1, "second-password")
-        n1.must("raftctl history forget secrets/demo/password", 60)
+        n1.must("raftctl history forget secrets/demo/password --yes", 60)
         site.each(lambda host: wait_for_secrets(host, "second-password"), [n1, app])
         check(leaked not in app.run(f"raftctl get secrets/demo/password --at {point}").stdout, "the history has the old value")
         site.each(lambda host: host.eventually(f"! {search}", 15))

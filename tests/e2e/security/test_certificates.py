@@ -121,7 +121,7 @@ def test_a_removed_member_is_refused_and_hosts_that_were_down_get_the_new_author
         web.stop()
         sleeper.stop()
         peer = connect_as(c, b)
-        a.ctl("member", "remove", c.id)
+        a.ctl("member", "remove", c.id, "--yes")
         check(peer.closed(), "a connection of the removed member stays open")
         check("was revoked" in connect_as(c, b).refusal, "the removed member can connect")
         b.wait_said("the certificate of host c .* is revoked")
@@ -181,7 +181,7 @@ def test_a_voter_whose_peers_were_all_replaced_follows_the_new_ones_and_refuses_
         d, e, f = (cluster.host(name).join(a.invite()) for name in "def")
         d.ctl("transfer", d.id)
         for host in (f, a, b):  # c never knew f, which has the key of the authority that c trusts
-            d.ctl("member", "remove", host.id)
+            d.ctl("member", "remove", host.id, "--yes")
             host.kill()
         e.stop()
         c.start()
@@ -222,7 +222,7 @@ def test_a_voter_that_is_removed_between_its_handshake_and_its_hello_is_refused(
         c.stop()
 
         def remove():
-            a.ctl("member", "remove", c.id)
+            a.ctl("member", "remove", c.id, "--yes")
             wait_for(lambda: (a.tls / "ca.key").read_text() != (c.tls / "ca.key").read_text(), 10, "the new authority")
         refusal = greet_as_voter(c, c, a, before_hello=remove).refusal
         if refusal is None:

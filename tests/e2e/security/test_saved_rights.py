@@ -178,7 +178,7 @@ def test_a_revoked_host_stops_answering_and_deletes_its_saved_copy(env):
             check("was revoked" in refusal_of(web, f"{IMPATIENT},saved={off}"), "the message of a start without a network")
         equal(os.listdir(off), [], "files of a mount that was not running")
 
-        web.ctl("leave")
+        web.ctl("leave", "--yes")
         web.proc.wait(30)
         web.join(a.invite(), "--mount-only")
         for mount in (web, cached, saving):
@@ -208,7 +208,7 @@ def test_a_removed_node_answers_no_reads(env):
         state = c.data / f"nodes/{c.id}/wal/state"
         wait_for(lambda: answers_local_reads(c) and any(state.read_bytes()[80:88]), 15, "the node to store its commit index")
         c.stop()
-        a.ctl("member", "remove", c.id)
+        a.ctl("member", "remove", c.id, "--yes")
         with paused(a, b):
             node = start_node("unaware")
             wait_for(lambda: answers_local_reads(c), 15, "a local read from the node that is alone")
@@ -221,6 +221,6 @@ def test_a_removed_node_answers_no_reads(env):
             check("was revoked" in refusal_of(c, IMPATIENT), "the message of the mount")
         check(any(c.data.glob("nodes/*/store")), "the node's data is gone")
 
-        a.ctl("member", "remove", b.id)
+        a.ctl("member", "remove", b.id, "--yes")
         check_stopped(b)
         equal((a / "color").read_text(), "blue", "the remaining host")

@@ -166,7 +166,7 @@ def test_services_keep_working_while_the_authority_and_all_nodes_change(env):
         b = cluster.host("b").join(a.invite(), "--api-port", port)
         as_owner(env, "--cluster", pg, "get", "color")  # learns of b
 
-        said = a.ctl("member", "remove", a.id)
+        said = a.ctl("member", "remove", a.id, "--yes")
         check("old certificate authority: pg" in said and "cert renew DIR" in said, f"member remove does not name the service: {said}")
         a.kill()
         check("old certificate authority: pg" in b.ctl("cert", "list"), "cert list does not name the service")

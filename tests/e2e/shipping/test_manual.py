@@ -144,7 +144,7 @@ def check_token_with_group(manual, a, web):
 
 
 def check_recipe_of_rights(manual, a, web):
-    a.type("raftctl access reset web && raftctl access reset /")
+    a.type("raftctl access reset web --yes && raftctl access reset / --yes")
     invitation, *_ = [a.type(line) for line in manual.block(RIGHTS, "raftctl token create")]
     web.set_up(invitation.strip())
     check_web_host(web)
@@ -170,7 +170,7 @@ def check_table_of_rights(manual, a, web7):
     example("raftctl access revoke --recursive web /")
     web7.type("cat /mnt/raft/web/index", "Permission denied", code=1)
     a.type("raftctl access grant web read web")
-    example("raftctl group remove web", "deletes its rules: read in /web")
+    a.confirm(manual.take(RIGHTS, "raftctl group remove web"), "deletes its rules: read in /web")
     example("raftctl access reset service/pg")
     a.type("raftctl access check patroni service/pg/leader write", code=1)
     equal(a.type("raftctl access list").split(), ["directory", "who", "right"], "the remaining rules")
