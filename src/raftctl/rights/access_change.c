@@ -172,15 +172,14 @@ static int confirm_change(const struct rights *r, const struct change *c)
 		return confirm_reset(r, c->path);
 	if (c->level == ACCESS_WRITE)
 		return confirm_grant(r, &c->who, c->path);
-	/* Ask before a revoke creates a missing directory. Its name may be mistyped, and then the intended directory
-	 * would stay accessible. */
+	/* The name of a missing directory may be mistyped, and then the intended directory stays accessible. This is only a
+	 * warning, because scripts protect a directory before they fill it. */
 	if (c->how == FS_ACCESS_REVOKE && c->was_missing && inherited != NULL &&
 	    inherited->level != ACCESS_NONE)
-		return ctl_confirm(
-		        r->ctl,
-		        "there is no directory /%s. This command creates it with a no-access rule "
-		        "for %s, but does not protect any existing file",
-		        c->path, c->who_text.text);
+		ctl_warn(r->ctl,
+		         "there is no directory /%s. This command creates it with a no-access rule "
+		         "for %s, but does not protect any existing file",
+		         c->path, c->who_text.text);
 	return CTL_DONE;
 }
 

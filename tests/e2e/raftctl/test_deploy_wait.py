@@ -106,13 +106,13 @@ def test_a_rejected_deployment_is_undone_without_the_history(env):
         before = state_of(top)
         bad = {"conf": "bad", "mode": "m", "kind/new": "n"}
         site.deploy(bad, "--wait", "--dry-run", "--names-only", code=5)
-        done = site.deploy(bad, "--wait", "--exclude", "*.pid", code=1)
+        done = site.deploy(bad, "--wait", "--exclude", "*.pid", "--yes", code=1)
         says(done, ": failed: ")
         check(re.search(r"h\d, \S*h\d: did not load the rejected version\nthe deployment was undone", text_of(done)), text_of(done))
         equal(site.results(), ["ok"] * 3, "the results after the undo")
         for files, key in (({"x": "bad"}, "web/app/new/deep"), ({"app/conf": "bad"}, "web"), ({"web/app/conf": "bad"}, "/")):
             equal(state_of(top), before, "the files after the undo")
-            result = json.loads(site.deploy(files, "--wait", "--json", key=key, code=1).stdout)["rollout"]
+            result = json.loads(site.deploy(files, "--wait", "--json", "--yes", key=key, code=1).stdout)["rollout"]
             equal((result["state"], result["undone"]), ("rejected", True), f"the result for {key}")
         equal(state_of(top), before, "the files after the last undo")
 
@@ -141,7 +141,7 @@ def test_a_rejected_version_and_a_host_that_stays_behind_are_shown(env):
         says(c.ctl("rollout", "forget", "web/app", failed, code=1), "is still syncing")
         site.procs[failed[-2:]].signal(signal.SIGTERM)
         wait_for(lambda: not all(h["up"] for h in site.hosts()), 20, "the host to stop", 0.05)
-        says(c.ctl("rollout", "forget", "web/app", failed), "no longer rejected")
+        says(c.ctl("rollout", "forget", "web/app", failed, "--yes"), "no longer rejected")
         site.reaches("failed")
         (site.dir / "forgive").touch()
         c.ctl("rollout", "retry", "web/app")
@@ -189,7 +189,7 @@ def test_hosts_without_turns_and_a_repeated_version(env):
         says(site.deploy({"other": "o"}, "--wait", code=1), "h0: failed", "h1: failed", "undone")
         (site.dir / "forgive").touch()
         site.deploy({"other": "o"}, "--wait")
-        site.deploy({"conf": "2"}, "--wait")
+        site.deploy({"conf": "2"}, "--wait", "--yes")
         (site.dir / "forgive").unlink()
         site.start("h2", "--name", "h2", "--exec", "false")
         site.reaches("ok", "ok", "failed")

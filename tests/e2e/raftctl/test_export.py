@@ -181,7 +181,7 @@ def test_import_replaces_existing_files_but_no_directories(env):
         for name in ("link", "fifo"):
             (source / name).write_text(name)
         os.symlink("target", source / "file")
-        c.ctl("import", source, "t")
+        c.ctl("import", source, "t", "--yes")
         equal([(mount / "t" / name).read_bytes() for name in ("link", "fifo")], [b"link", b"fifo"], "files in the place of a link and a fifo")
         equal(os.readlink(mount / "t" / "file"), "target", "a link in the place of a file")
         (source / "dir").write_text("x")

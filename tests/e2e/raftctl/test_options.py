@@ -41,8 +41,8 @@ def test_a_program_keeps_its_own_options(env):
         for words in ("lock", "run", "key"), ("lock", "run", "--", "-key"), ("hold", "held", "-5"), ("hold", "held", "--", "-v"):
             equal(ctl(*words, "--", *echo).stdout, b"-n,--,--json,-h,", f"the arguments of the program after {words}")
         equal(ctl("hold", "held", "--", "-v", "--", program("raftctl"), "--cluster", cluster.toml, "get", "held").stdout, b"-v", "the value")
-        index = json.loads(ctl("set", "w/a", "1", "--json").stdout)["index"]
-        equal(ctl("watch", "w/", "--from", index, "--count", 1, "--exec", "printf %s -n").stdout, b"-n", "the output of --exec")
+        index = json.loads(ctl("set", "watched", "1", "--json").stdout)["index"]
+        equal(ctl("watch", "watched", "--from", index, "--count", 1, "--exec", "printf %s -n").stdout, b"-n", "the output of --exec")
 
 
 def test_completion_offers_names_with_a_dash_only_after_the_options(env):
@@ -62,9 +62,10 @@ def test_a_printed_command_works_for_a_name_with_a_dash(env):
 
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a = cluster.host("a").init()
-        a.ctl("cert", "create", "--out", env.dir / "first", "--", "-web")
-        run_offer(a.ctl("cert", "create", "--out", env.dir / "second", "--", "-web", code=1))
-        a.ctl("cert", "create", "--out", env.dir / "second", "--", "-web")
+        invitation = a.invite()
+        cluster.host("web").join(invitation, "--mount-only", "--name=-web")
+        run_offer(a.ctl("token", "revoke", invitation[1], code=None))
+        check("-web" not in a.ctl("cert", "list"), "the certificate is still listed")
         a.ctl("set", "app/key", "1")
         run_offer(a.ctl("access", "grant", "--", "-group", "read", "app"))
         check("-group" in a.ctl("group", "list"), "the group has no member")

@@ -41,7 +41,7 @@ TAKE_KEYS = [
     ("quota set {dir} --bytes 1M", "", [("quota list", "^/{key} ")]),
     ("quota get {dir}", "^/{key} ", []),
     ("quota remove {dir}", "", [("quota list", r"\A(?![\s\S]*/{key} )")]),
-    ("history metadata {dir}", "", [("history", "metadata +{key}/")]),
+    ("history metadata {dir} --yes", "", [("history", "metadata +{key}/")]),
     ("history off {dir} --yes", "", [("history", "off +{key}/")]),
     ("history on {dir}", "", [("history", "on +{key}/")]),
     ("history inherit {dir}", "", [("history", r"\A(?![\s\S]*on +{key}/)")]),
@@ -222,7 +222,7 @@ def test_slips_that_would_create_a_stray_key_get_a_warning(env):
         says(ctl(cluster, "/", "set", f"{mount.path}/new/", "value", code=2), "not a valid key")
         says(ctl(cluster, "/", "export", mount / "app/copy", "app", code=2), "into itself")
         says(ctl(cluster, "/", "import", mount / "app", "app/copy", code=2), "into itself")
-        equal(cluster.ctl("show").stdout, b"-f: -x\napp/in/file: inner\nfile: top\n", "the keys")
+        equal(cluster.ctl("show").stdout, b"-f: -x\napp/in/file: inner\nfile: value\nin/new: value\nusr/typo/flag: on\n", "the keys")
         for word, kind in (("./fi", b"files"), (f"{mount.path}/fi", b"files"), ("/app/i", b"words")):
             equal(ctl(cluster, "/", "__complete", f"raftctl get {word}").stdout.split()[0], kind, f"the completion of {word}")
 

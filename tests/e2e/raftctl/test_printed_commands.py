@@ -56,7 +56,7 @@ def test_names_in_the_other_sentences(env):
         check_pasted(env, said, [["raftctl", "destroy", f"{name}~", "--cluster", c.toml] for name in names])
         c.ctl("set", "q;harm;>x/file", "x")
         c.ctl("snapshot", "create", "before")
-        said = text_of(c.ctl("history", "off", "q;harm;>x")).replace("(1)", "1")  # a syntax error would hide the name
+        said = text_of(c.ctl("history", "off", "q;harm;>x", "--yes")).replace("(1)", "1")  # a syntax error would hide the name
         check_pasted(env, said, [["raftctl", "history", "forget", "--recursive", "q;harm;>x", "--cluster", c.toml]])
         ordinary = "grün #2 (old)~"
         equal(text_of(c.ctl("history", "off", ordinary)), f"raftctl: {ordinary}: created this directory, because it did not exist\n",

@@ -4,6 +4,7 @@ import json
 import re
 import shlex
 import subprocess
+from pathlib import Path
 
 from harness import check, equal, limit, program, run, text_of
 from make_trees import make
@@ -38,7 +39,7 @@ NEED_CONFIRMATION = (
 )
 # The other commands with --yes need a special cluster.
 OTHER_TESTS = {
-    "init": "test_backup_day.py", "restore": "test_backup_day.py", "join": "test_notices.py", "leave": "test_notices.py",
+    "init": "test_backup_day.py", "join": "test_notices.py", "leave": "test_notices.py",
     "merge": "test_merge.py", "rollout": "test_deploy_wait.py", "split": "test_open_split.py", "switchover": "test_switchover.py",
     "sync": "test_sync_directory.py",
 }
@@ -64,8 +65,9 @@ def prepare(env, a):
              "access grant web1 read ruled", "access grant web1 read imported", "access revoke everyone closed", "history metadata off",
              "snapshot create start", "set many/a 1", "set many/b 1", "set off/key 1"]
     a.ctl("shell", data="\n".join(lines).encode())
-    for _ in range(2):
-        a.ctl("backups", "now")
+    older = Path(re.search(r"verified (\S+)", a.ctl("backups", "now"))[1])
+    older.rename(older.with_name("2020" + older.name[4:]))
+    a.ctl("backups", "now")
 
 
 def state_of(env, a):
