@@ -368,7 +368,7 @@ def test_export_and_import_keep_the_tree_with_its_attributes(env):
             got = tree(mount / "again" / str(n))
             equal(got, saved, f"the tree that was imported from {source.name}")
             equal(os.getxattr(mount / "again" / str(n) / "dir" / "file", "user.color"), b"blue\0green", "an extended attribute")
-        cluster.ctl("import", tar, "again/1") # import files that exist already
+        cluster.ctl("import", tar, "again/1", "--yes") # import files that exist already
         equal(tree(mount / "again" / "1"), saved, "the tree that was imported twice")
 
         piped = cluster.ctl("export", "-", "dir")

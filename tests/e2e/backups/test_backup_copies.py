@@ -34,7 +34,7 @@ def test_hosts_follow_the_settings_of_the_cluster(env):
         ctl(env, "check", back_up(b), "--identity", own_key)
         b.ctl("backups", "on", "--no-encryption", "--backup-keep", 7)
         says(b.ctl("backups"), "keep: 7\nnot encrypted")
-        says(b.ctl("backups", "on", "--follow-cluster"), ", encrypted; the newest 1")
+        says(b.ctl("backups", "on", "--follow-cluster", "--yes"), ", encrypted; the newest 1")
 
         a.kill()
         b.kill()

@@ -105,7 +105,7 @@ def test_an_old_host_rejoins_a_restored_cluster_with_its_newer_data(env):
         a.launch().wait_said("is mounted at")
         said = a.ctl("rejoin", *new.invite())
         says(said, "now runs node 2", "this host is a voter", r"copy +color")
-        a.ctl(*re.search(r"(?m)^ *raftctl (merge .*) --data-dir", said)[1].split())
+        a.ctl(*re.search(r"(?m)^ *raftctl (merge .*) --data-dir", said)[1].split(), "--yes")
         says(web.ctl("rejoin", *new.invite("--role", "client")), "this host is a client")
         a.kill()
         a.start()

@@ -166,7 +166,7 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
         equal((sorted(standbys_of(d)), (b / "web" / "new").read_text()), ([a.id, b.id], "followed"), "the old site")
         check(not (d / "left").exists(), "the change of the old site has arrived by itself")
         merge = shlex.split(re.search(r"^ *raftctl (merge .*)$", said, re.M)[1])
-        equal(run([*a.inside, program("raftctl"), *merge], env.dir).returncode, 0, f"exit code of {merge}")
+        equal(run([*a.inside, program("raftctl"), *merge, "--yes"], env.dir).returncode, 0, f"exit code of {merge}")
         equal((d / "left").read_text(), "only the old site has this", "the file that was carried over")
 
         d.ctl("switchover", "a", "--yes")

@@ -170,7 +170,7 @@ def blocked_port(night):
 
 def join_new_host(night, name, command):
     host = night.cluster.host(name)
-    night.places.append(host.launch(*shlex.split(command, comments=True)[1:]).wait_ready())
+    night.places.append(host.launch(*shlex.split(command, comments=True)[1:], "--yes").wait_ready())
 
 
 @emergency("host permanently lost")

@@ -86,7 +86,7 @@ def test_any_tree_can_follow_any_other(env):
         mount, chance = cluster.mount(), random.Random(1)
         for number in range(30):
             fill_at_random(source := make(env.dir / "src", {}), chance, 2)
-            deploy(cluster, "-" if number % 2 else source, "app", data=tar_of(source))
+            deploy(cluster, "-" if number % 2 else source, "app", "--yes", data=tar_of(source))
             equal(shape(mount / "app"), shape(source), f"tree {number}")
             cluster.ctl("deploy", source if number % 2 else "-", "app", "--dry-run", data=tar_of(source))
         equal(inodes_of(mount), len(shape(source)) + 1, "the inodes in use")
@@ -144,9 +144,9 @@ def test_rights_quotas_and_owners_are_respected(env):
         equal(describe(mount / "apps/web")["state"][1:3], (12, 34), "the owner")
         refused(cluster, "quota", make(source, {"state": "z" * 900, "more": "z" * 101}), "apps/web", *web)
         equal((mount / "apps/web/state").read_text(), "y" * 900, "the file after the refusal")
-        refused(cluster, "does not have write access", source, "web/sub", *web, code=4)
+        refused(cluster, "does not have write access", source, "web/sub", *web, "--yes", code=4)
         refused(cluster, "has access rules", source, "web")
-        deploy(cluster, source, "web", "--exclude", "/private")
+        deploy(cluster, source, "web", "--exclude", "/private", "--yes")
         equal(sorted(os.listdir(mount / "web")), ["more", "private", "state"], "the names")
 
 
@@ -204,7 +204,7 @@ def test_an_import_sends_many_files_in_one_entry(env):
         check(cluster.last() - before < 50, f"the import has taken {cluster.last() - before} entries")
         os.link(mount / "app/0/0", mount / "kept")  # its step fails, so the rest of the batch is sent file by file
         (source / "0/0").write_text("new")
-        cluster.ctl("import", source, "app")
+        cluster.ctl("import", source, "app", "--yes")
         cluster.ctl("export", env.dir / "copy", "app")
         equal(describe(env.dir / "copy"), describe(source), "the exported tree")
         equal((mount / "kept").read_text(), "0", "the other name of a replaced file")
@@ -234,7 +234,7 @@ def deploy_measured(cluster, tmp, *args, wrapper=()):
     script = ("import resource, subprocess, sys; subprocess.run(sys.argv[1:], check=True); "
               "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
     done = run(["env", f"TMPDIR={tmp}", "ASAN_OPTIONS=quarantine_size_mb=1", sys.executable, "-c", script,
-                *wrapper, program("raftctl"), "--cluster", cluster.toml, "deploy", *args], cluster.directory, 90)
+                *wrapper, program("raftctl"), "--cluster", cluster.toml, "deploy", "--yes", *args], cluster.directory, 90)
     equal("keeping file contents in memory" in text_of(done), not tmp.exists(), "whether deploy warns")
     equal(done.returncode, 0, f"exit code of deploy: {text_of(done)}")
     return int(done.stdout.split()[-1]) >> 10

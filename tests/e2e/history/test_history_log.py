@@ -203,7 +203,7 @@ def test_modes_and_limits_decide_what_is_kept(env):
     ctl("history", "inherit", "cache")
     equal(len(summary()["directories"]), 1, "modes after inherit")
 
-    check("and 3 snapshots" in text_of(ctl("history", "off", code=2)), "history off without --yes")
+    check("and 3 snapshots" in text_of(ctl("history", "off", code=1)), "history off without --yes")
     equal(summary()["snapshots"], 3, "snapshots after a refused history off")
     ctl("history", "off", "--yes")
     for command in (["log"], ["diff", "--from", "1h-ago"], ["ls", "--at", "v1"], ["snapshot", "create", "v3"]):

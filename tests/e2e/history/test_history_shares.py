@@ -33,7 +33,7 @@ def check_undo_beside_jobs(env, writer):
         wait_for(is_trimmed, 30, "the history to get below its limit")
         log = text_of(cluster.ctl("log", "app/db.conf"))
         check(len(log.splitlines()) == 3, f"the log must have three versions: {log}")
-        cluster.ctl("undo", "app")
+        cluster.ctl("undo", "app", "--yes")
         equal((m / "app/db.conf").read_text(), "good\n", "the file after the undo")
 
 
@@ -63,7 +63,7 @@ def test_nothing_is_promised_beyond_a_share(env):
 
         def deploy(size):
             (source / "file").write_bytes(os.urandom(size))
-            return text_of(cluster.ctl("deploy", source, "app"))
+            return text_of(cluster.ctl("deploy", source, "app", "--yes"))
 
         deploy(200_000)
         check("undo with" in deploy(900_000), "a file within the share must come back")

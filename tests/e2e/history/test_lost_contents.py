@@ -23,7 +23,7 @@ def test_undo_and_revert_ask_before_they_lose_contents(env):
         ctl("snapshot create s")
         ctl("set meta/old second")
         for line in ("metadata meta", "on meta/on", "off off"):
-            ctl(f"history {line}")
+            ctl(f"history {line} --yes")
         set_many(ctl, ["meta/new", "meta/on/new", "off/new"])
         ctl("set meta/old changed")
         asks(c, "revert meta --to s", "only metadata", "of meta/new will be permanently lost",

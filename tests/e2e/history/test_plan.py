@@ -267,7 +267,7 @@ def test_damaged_and_unfinished_tar_files_fail(env):
         cluster.ctl("export", packed, "app")
         good = packed.read_bytes()
         for command in "deploy", "import":
-            cluster.ctl(command, "-", "copy", data=good)
+            cluster.ctl(command, "-", "copy", "--yes", data=good)
             for data in (good[:50000] + b"XXXX" + good[50004:], good[:-2], whole + b"junk", whole + b"junk" * 500,
                          gzip.compress(whole) + b"junk", gzip.compress(whole)[:-8] + bytes(8), gzip.compress(whole)[:-1],
                          bz2.compress(whole) + b"BZh", bz2.compress(whole) + gzip.compress(whole)):

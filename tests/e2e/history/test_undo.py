@@ -88,17 +88,17 @@ def test_random_trees_are_reverted_exactly(env):
                 copies.append(describe(top))
                 point = ctl.json(f"snapshot create s{i}")["point"]
                 to, afterwards = rng.randrange(max(i, 1)), rng.choice(["undo", "undo", "revert", "nothing"])
-                done = ctl.json(f"revert {seed} --to s{to}")
+                done = ctl.json(f"revert {seed} --to s{to} --yes")
                 equal(describe(top), copies[to], f"seed {seed}: the tree after revert {i}")
                 ctl(f"revert {seed} --to s{to}", "nothing to change")
                 # The log may join the revert with the changes just before it, which have the same host and user.
                 if (afterwards == "undo" and any(step["action"] != "mtime" for step in done["steps"])
                         and ctl.json(f"undo {done['index']} --dry-run")["point"] == point):
-                    ctl(f"undo {done['index']}")
+                    ctl(f"undo {done['index']} --yes")
                     equal(without_times_of_dirs(describe(top)), without_times_of_dirs(copies[i]),
                           f"seed {seed}: the tree after the undo of revert {i}")
                 elif afterwards != "nothing":
-                    ctl(f"revert {seed} --to s{i}")
+                    ctl(f"revert {seed} --to s{i} --yes")
                     equal(describe(top), copies[i], f"seed {seed}: the tree after taking back revert {i}")
             for i in range(8):
                 ctl(f"snapshot delete s{i}")
@@ -149,7 +149,7 @@ def check_renames_and_removals(ctl, mount):
     ctl("set a/sub/x a/sub/x")
     before = describe(mount / "a")
     shutil.rmtree(mount / "a")
-    ctl("undo a")
+    ctl("undo a --yes")
     equal(describe(mount / "a"), before, "the tree after rm -r and undo")
     check(os.path.samefile(mount / "a/conf", mount / "b/link"), "the hard link is a link again")
     ctl("delete --recursive a")
@@ -178,7 +178,7 @@ def check_files_that_cannot_come_back(ctl, mount):
     set_many(ctl, ["c/new/alive", "c/new/plain"])
     os.setxattr(mount / "c/new/alive", "user.raft.ttl", b"1000")
     write(mount / "c/large", bytes(2 << 20))
-    ctl("revert c --to small", "c/large will be permanently lost", "--force", code=1)
+    ctl("revert c --to small", "c/large will be permanently lost", "--yes", code=1)
     ctl("revert c --to small --force", "skipping c/new/alive")
     equal(sorted(describe(mount / "c")), ["", "new", "new/alive", "small"], "a file with a time to live stays")
 
@@ -297,5 +297,5 @@ def test_a_user_undoes_changes_in_the_own_directory_only(env):
         web("undo db/password", "the certificate web1 does not have", code=4)
         web("revert --to start", lacks("web1", "read", ""), code=4)
         admin("revert web --to start", "has access rules", "Nothing was changed", code=1)
-        admin("access reset web/new/fixed")
+        admin("access reset web/new/fixed --yes")
         web("revert web --to start", "remove   web/new/")

@@ -75,7 +75,7 @@ def test_revert_asks_before_it_removes_most_files(env):
 def test_undo_of_a_partly_expired_command_needs_skip_missing(env):
     with env.cluster(n=1) as cluster:
         path = cluster.mount() / "log"
-        cluster.ctl("history", "set", "--keep", "1s")
+        cluster.ctl("history", "set", "--keep", "1s", "--yes")
         with open(path, "wb", buffering=0) as file:
             file.write(b"expired\n")
             os.fsync(file.fileno())
@@ -83,7 +83,7 @@ def test_undo_of_a_partly_expired_command_needs_skip_missing(env):
             cluster.ctl("history", "set", "--keep", "1d")
             file.write(b"kept\n")
         check("--skip-missing" in text_of(cluster.ctl("undo", "log", code=1)), "undo does not name the option")
-        check("may be incomplete" in text_of(cluster.ctl("undo", "log", "--skip-missing")), "undo does not warn")
+        check("may be incomplete" in text_of(cluster.ctl("undo", "log", "--skip-missing", "--yes")), "undo does not warn")
         equal(path.read_text(), "expired\n", "the file")
 
 

@@ -49,7 +49,7 @@ def test_undo_warns_of_a_shared_lock_and_waits_for_a_short_one(env):
         with open(cluster.mount() / "db", "r+") as file:
             fcntl.flock(file, fcntl.LOCK_SH)
             LOCKS["posix"](file)
-            with subprocess.Popen([program("raftctl"), "--cluster", cluster.toml, "undo", "db"],
+            with subprocess.Popen([program("raftctl"), "--cluster", cluster.toml, "undo", "db", "--yes"],
                                   stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as undo:
                 check(any(b"db is locked. " in line for line in undo.stderr), "undo does not warn")
                 equal(file.read(), "new", "the file under the lock")

@@ -309,7 +309,7 @@ def test_undo_spares_what_others_did_meanwhile(env):
     check("another command changed app/new" in said, said)
 
     in_script(f"""{PYTHON} 'import os; os.chmod("conf", 0o600); os.system("echo 4 > conf"); os.remove("conf")'""", mount / "app")
-    check("only the changes after" in text_of(cluster.ctl("undo", "app/conf")), "undo does not say that it takes back a part")
+    check("only the changes after" in text_of(cluster.ctl("undo", "app/conf", "--yes")), "undo does not say that it takes back a part")
     equal((mount / "app/conf").read_text(), "4\n", "the version of the other command")
 
     in_script("echo 1 > other; setsid -w rm link; echo 2 > other", mount / "app")

@@ -35,7 +35,7 @@ def test_no_file_of_a_database_in_use_is_written_removed_or_created(env):
             in_own_job(command, path.parent)
             stack.enter_context(closing(sqlite3.connect(path))).executescript(sql)
             says(cluster.ctl("undo", key, "--dry-run"), "will refuse")
-            refusals.append(pool.submit(cluster.ctl, "undo", key, code=1))
+            refusals.append(pool.submit(cluster.ctl, "undo", key, "--yes", code=1))
         for refusal in refusals:
             says(refusal.result(), "does not change this database")
         stack.close()
@@ -50,7 +50,7 @@ def test_a_reader_gets_a_warning_and_other_files_are_free(env):
         with closing(sqlite3.connect(path)) as db:
             db.executescript(f"begin; {READ}")
             wait_for(lambda: b"app/db" in cluster.ctl("lock", "list").stdout, 10, "the mount to put its lock into the log")
-            says(cluster.ctl("undo", "app/db"), "app/db is locked. The program")
+            says(cluster.ctl("undo", "app/db", "--yes"), "app/db is locked. The program")
             db.rollback()
             db.executescript(WRITE)
             in_own_job("rm conf", path.parent)

@@ -36,7 +36,7 @@ def test_undo_warns_if_a_new_file_has_moved(env):
         in_script(mount, "touch stays moves vanishes")
         number = number_of(c, "stays")
         in_script(mount, "mv moves moved; rm vanishes")
-        warnings = ctl.json(f"undo {number}")["warnings"]
+        warnings = ctl.json(f"undo {number} --yes")["warnings"]
         check("has moved (1), such as the former moves" in str(warnings), f"the warnings are {warnings}")
 
 

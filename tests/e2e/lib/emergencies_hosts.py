@@ -83,7 +83,7 @@ def no_right(night):
 def revoked_with_rights(night):
     first, before = night.places[0], identity_of(night.web)
     wait_for(lambda: b"own" in (night.web.tls / "rights").read_bytes(), 20, "the mount to note its rights")
-    first.ctl("cert", "revoke", "web")
+    first.ctl("cert", "revoke", "web", "--yes")
     night.follow(night.web, night.find(night.web, at_once=False), working=first)
     equal(identity_of(night.web), before, "name, role, groups and rights")
     wait_readable(night)

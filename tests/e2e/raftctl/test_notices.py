@@ -38,7 +38,6 @@ def test_a_change_of_rights_says_what_else_it_opens_or_deletes(env):
         for key in ("app/conf/port", "app/secret/key", "db/password"):
             a.ctl("set", key, "x")
         equal(said_by(a, "access reset /").count("more access"), 0, "notices of a reset that opens nothing")
-        check_question(a, "access revoke everyone secrts", "there is no directory /secrts")
         a.ctl(*"access revoke everyone /".split())
         check_question(a, "access reset /", "everyone may read and write /")
 
@@ -52,7 +51,7 @@ def test_a_change_of_rights_says_what_else_it_opens_or_deletes(env):
 
         # Everyone's rule hides the gain in app/conf itself, but not further down.
         a.ctl(*"access grant everyone write app".split())
-        equal(said_by(a, "access revoke everyone app/conf/sub --yes").count("there is no directory"), 1, "notices of a script")
+        equal(said_by(a, "access revoke everyone app/conf/sub").count("there is no directory"), 1, "notices of a script")
         check_question(a, "access reset app/conf", "web may read and write /app/conf/sub")
         check_question(a, "group remove web", "deletes its rules: write in /app, read in /app/conf")
         a.ctl(*"access grant web1 read db".split())

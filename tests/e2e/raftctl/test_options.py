@@ -56,7 +56,7 @@ def test_completion_offers_names_with_a_dash_only_after_the_options(env):
 @limit(60)
 def test_a_printed_command_works_for_a_name_with_a_dash(env):
     def run_offer(said):
-        line, = (line for line in said.splitlines() if line.startswith("  raftctl "))
+        line, = (line for line in said.splitlines() if line.startswith("  raftctl ") and " -- " in line)
         done = run([program("raftctl"), *shlex.split(line.replace("NAME", "a"))[1:]], env.dir, cwd=env.dir)
         equal(done.returncode, 0, f"the exit code of {line}, which printed {text_of(done)}")
 

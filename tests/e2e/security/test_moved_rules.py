@@ -37,7 +37,7 @@ def test_the_past_of_a_renamed_or_removed_directory_stays_closed(env):
         equal(run(["mv", a / "app/keys", a / "app/private"], env.dir).stderr, b"", "the errors of mv")
         check_closed(b"mv")
         equal(admin.get(**prefix(b"app/private/")), [(b"app/private/" + MARKER, MARKER)], "the moved keys")
-        removal = a.ctl("delete", "--recursive", "app/private")
+        removal = a.ctl("delete", "--recursive", "app/private", "--yes")
         check_closed(b"delete")
         check("private" not in a.ctl("access", "list"), f"the rules have stayed: {removal}")
 
@@ -64,7 +64,7 @@ def test_mounts_and_watches_follow_the_moved_rules(env):
         equal(errno_of(lambda: os.rename(admin / "web/hidden", admin / "spool/hidden")), "ok", "a move that gives no right")
         equal(errno_of(lambda: os.rename(admin / "apps/site", admin / "web/site")), "ok", "a move that gives no right")
         shutil.rmtree(admin / "spool/hidden")
-        said = cluster.ctl("delete", "--recursive", "web/site").stderr.decode()
+        said = cluster.ctl("delete", "--recursive", "web/site", "--yes").stderr.decode()
         check("also removes the rules of web/site" in said, said)
         equal(sorted(os.listdir(web / "web")), ["index", "sub"], "the names after the removal")
         as_web = "--cert", cluster.tls / "client-web.pem", "--key", cluster.tls / "client-web.key", "--ca", cluster.tls / "ca.pem"

@@ -44,7 +44,7 @@ def test_the_example_of_the_manual_and_its_rights_survive_restart_rebuild_and_re
         equal(a.ctl(*"access revoke everyone web".split()).splitlines()[0], "everyone does not have access to /web", "output of revoke")
         equal([run([*patroni, "set", key, "x"], env.dir).returncode for key in ("service/x", "web/index")], [0, 4],
               "exit codes of set while everyone may write /")
-        a.ctl(*"access reset web".split())
+        a.ctl(*"access reset web --yes".split())
         a.ctl(*"access grant web read web".split())
         equal(a.ctl(*"access revoke everyone /".split()), "everyone does not have access to /\n", "output of revoke")
         web = cluster.host("web1").join(invitation, "--mount-only")
@@ -75,7 +75,7 @@ def test_the_example_of_the_manual_and_its_rights_survive_restart_rebuild_and_re
         a.ctl(*"access reset new".split())
         watch = Proc("watch", [program("raftctl"), "--data-dir", impostor.data, "watch"], env.dir / "watch.log")
         wait_for(lambda: "skipping /" in watch.said(), 10, "the watch to begin")
-        a.ctl("cert", "revoke", "db")
+        a.ctl("cert", "revoke", "db", "--yes")
         equal(watch.wait(10), 4, "exit code of a watch whose certificate is revoked")
         contains(watch.said(), "revoked")
         impostor.kill()
@@ -123,7 +123,7 @@ def check_changes_of_rules(admin):
     admin("access grant old read app")
     admin("group add old web1")
     admin("group remove old nobody", "has no member nobody", code=1)
-    admin("group remove old", "no longer has any members or rules")
+    admin("group remove old --yes", "no longer has any members or rules")
     equal(admin.json("group list"), {"groups": [{"name": "web", "members": ["viewer", "web1"]}]}, "the groups")
     equal(rules(admin.json("access list")), [], "the rules after the group is removed")
     admin("access grant web read top", "top: this path or one of its parents is a file", code=1)
@@ -180,7 +180,7 @@ def check_watches(env, admin, web):
     for watch in (printing, running):
         wait_for(lambda: "skipping /app/private" in watch.said(), 10, "the watch to begin")
     admin("set app/private/key changed")
-    admin("access reset app/private")
+    admin("access reset app/private --yes")
     wait_for(lambda: keys.read_text() == "/\n", 10, "the command to learn that other keys are readable")
     admin("set app/private/new x")
     admin("access revoke --recursive web app")
@@ -234,7 +234,7 @@ def test_a_follower_with_optional_tls_prevents_rules_or_causes_warnings(env):
         findings = [f for f in admin.json("doctor", code=None)["findings"] if f["check"] == "rights"]
         equal([f["result"] for f in findings], ["warning"], "findings of doctor")
         contains(json.dumps(findings), "node 3 accepts connections without TLS")
-        admin("access reset /", "everyone")
+        admin("access reset / --yes", "everyone")
 
 
 @limit(60)

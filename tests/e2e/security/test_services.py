@@ -142,7 +142,7 @@ def test_the_owner_of_a_directory_uses_and_renews_its_certificate_until_it_is_re
         as_owner(env, "cert", "renew", pg)
         check((pg / "host.pem").read_text() != valid, "cert renew keeps a certificate that is not due")
 
-        a.ctl("cert", "revoke", "pg")
+        a.ctl("cert", "revoke", "pg", "--yes")
         as_owner(env, "cert", "renew", pg, code=4)
         check(not etcd_health(pg, port), "the API accepts a revoked certificate")
         again = env.dir / "home" / "linked"
