@@ -185,10 +185,10 @@ def check_files_that_cannot_come_back(ctl, mount):
 
 def check_secrets(ctl, mount):
     set_many(ctl, ["s/password", "s/plain", "s/off/old"])
-    ctl("history off s/off")
+    ctl("history off s/off --yes")
     ctl("snapshot create secrets")
     set_many(ctl, ["s/plain2", "s/off/new"])
-    ctl("destroy s/password")
+    ctl("destroy s/password --yes")
     ctl("revert s --to secrets", "s/password: its old contents were destroyed", "s/off: its old contents were not kept", code=1)
     ctl("revert s --to secrets --skip-missing")
     equal(sorted(describe(mount / "s")), ["", "off", "off/new", "off/old", "plain"], "the files beside a destroyed one")

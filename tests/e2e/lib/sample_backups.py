@@ -28,7 +28,7 @@ def create(a, b, c):
     folder = a.directory / FOLDER
     (folder / "of-b").mkdir(parents=True)
     a.ctl("backups", "on", "--for-cluster", "--encrypt-to", new_key(folder / "cluster.key"), "--backup-keep", CLUSTER_KEEPS)
-    b.ctl("backups", "on", "--backup-dir", folder / "of-b", "--encrypt-to", new_key(folder / "b.key"), "--backup-keep", HOST_KEEPS)
+    b.ctl("backups", "on", "--backup-dir", folder / "of-b", "--encrypt-to", new_key(folder / "b.key"), "--backup-keep", HOST_KEEPS, "--yes")
     c.ctl("backups", "off")
     a.ctl("set", "backed-up", "by the release")
     back_up(a)
@@ -61,7 +61,7 @@ def create_write_once(host):
     (folder / "rclone.conf").touch(0o600)
     (folder / "rclone.conf").write_text(f"[far]\ntype = alias\nremote = {folder}\n")
     host.ctl("backups", "on", "--with-history", "--backup-keep", 1, "--copy-to", "far:copies", "--rclone-config", folder / "rclone.conf",
-             "--copy-unencrypted", "--write-once")
+             "--copy-unencrypted", "--write-once", "--yes")
     back_up(host)
 
 

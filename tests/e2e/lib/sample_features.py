@@ -144,14 +144,14 @@ class Features:
         os.symlink("a", d / "tree/symlink")
         os.link(d / "tree/a", d / "tree/link")
         os.setxattr(d / "tree/a", "user.text", b"old")
-        self.ctl("history", "metadata", f"{key}/metadata")
-        self.ctl("history", "off", f"{key}/off")
+        self.ctl("history", "metadata", f"{key}/metadata", "--yes")
+        self.ctl("history", "off", f"{key}/off", "--yes")
         for snapshot in (name, "deleted"):
             self.ctl("snapshot", "create", snapshot)
         self.ctl("snapshot", "delete", "deleted")
         for file in ("conf", "chunks", "undone", "secret", "metadata/key", "off/key"):
             self.ctl("set", f"{key}/{file}", f"second {file}", "--mode", "640", "--owner", "12:34")
-        self.ctl("undo", f"{key}/undone")
+        self.ctl("undo", f"{key}/undone", "--yes")
         self.ctl("delete", "--recursive", f"{key}/tree")
         self.ctl("set", f"{key}/conf", "third conf")
         if destroy:
@@ -237,12 +237,12 @@ class Features:
     def use_history(self, name):
         key, d = f"{name}/past", self.root / name / "past"
         equal(self.ctl("get", f"{key}/conf", "--at", name), "first conf", "a file in an old snapshot")
-        self.ctl("undo", f"{key}/conf")
+        self.ctl("undo", f"{key}/conf", "--yes")
         equal((d / "conf").read_text(), "second conf", "a file after the undo of an old change")
-        self.ctl("undo", f"{key}/tree")
+        self.ctl("undo", f"{key}/tree", "--yes")
         equal(((d / "tree/deep/b").read_text(), os.readlink(d / "tree/symlink"), (d / "tree/link").stat().st_nlink,
                os.getxattr(d / "tree/a", "user.text")), ("first tree/deep/b", "a", 2, b"old"), "a tree after the undo of its removal")
-        self.ctl("revert", f"{key}/chunks", "--to", name)
+        self.ctl("revert", f"{key}/chunks", "--to", name, "--yes")
         equal(((d / "chunks").read_bytes(), (d / "chunks").stat().st_uid), (b"several chunks " * 3000, 0), "a reverted file")
         for file in ["metadata/key", "off/key"] + ([] if (d / "secret").exists() else ["secret"]):
             equal(errno_of((self.root / ".raft/history" / name / key / file).read_text), "ENODATA", f"reading the old {file}")

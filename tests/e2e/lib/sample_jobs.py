@@ -71,7 +71,7 @@ def use_job(f, name):
            ("cp", "root", "changed", f"{key}/conf")], "the commands of an old job")
     equal(len({c["index"] for c in script}), 3, "the number of commands of an old job")
     equal([c["job"] == script[0]["job"] for c in (*script, before)], [True, True, True, False], "which old commands belong to the job")
-    f.ctl("undo", "--job", script[1]["index"])
+    f.ctl("undo", "--job", script[1]["index"], "--yes")
     equal({path.name: path.read_bytes() for path in d.iterdir()}, BEFORE_SCRIPT, "the files after the undo of an old job")
 
 
@@ -87,7 +87,7 @@ def deploy(f, files, key, *options, **more):
                 member.type, member.linkname, contents = tarfile.SYMTYPE, contents, b""
             member.size = len(contents)
             tar.addfile(member, io.BytesIO(contents))
-    f.ctl("deploy", "-", key, *options, data=archive.getvalue(), **more)
+    f.ctl("deploy", "-", key, *options, "--yes", data=archive.getvalue(), **more)
 
 
 def deployed_files(d):
@@ -102,7 +102,7 @@ def use_deployment(f, name, has_history):
     if has_history:
         numbers = sorted({change["index"] for change in f.json("log", "--all", key)})
         equal(len(numbers), 2, "the number of commands in the log of two old deployments")
-        f.ctl("undo", numbers[1])
+        f.ctl("undo", numbers[1], "--yes")
     else:
         deploy(f, FIRST, key)
     equal(deployed_files(d), FIRST, "the files after the return to the first deployment")

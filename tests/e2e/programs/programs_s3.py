@@ -103,7 +103,7 @@ def three_nights(hosts, config):
     """Returns the names of the backups."""
     names = []
     for host in hosts:
-        says(host.ctl("backups", "on", "--copy-to", REMOTE, "--rclone-config", config, "--copy-unencrypted", "--backup-keep", 1),
+        says(host.ctl("backups", "on", "--copy-to", REMOTE, "--rclone-config", config, "--copy-unencrypted", "--backup-keep", 1, "--yes"),
              "does not allow deletion")
     for _ in range(3):
         names += [back_up(host).name for host in hosts]

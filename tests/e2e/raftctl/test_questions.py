@@ -72,7 +72,8 @@ def prepare(env, a):
 def state_of(env, a):
     history = json.loads(a.ctl("history", "--json"))
     return [a.ctl("show", "--json"), a.ctl("access", "list"), a.ctl("group", "list"), a.ctl("quota", "get", "limited"), a.members(),
-            a.ctl("log", "app"), a.ctl("snapshot", "list"), history["keep_seconds"], a.ctl("backups"), (env.dir / "precious").read_bytes()]
+            a.ctl("log", "app", code=None), a.ctl("snapshot", "list", code=None), history["keep_seconds"], a.ctl("backups"),
+            (env.dir / "precious").read_bytes()]
 
 
 @limit(180)
