@@ -105,7 +105,7 @@ def test_an_old_host_rejoins_a_restored_cluster_with_its_newer_data(env):
         a.launch().wait_said("is mounted at")
         said = a.ctl("rejoin", *new.invite())
         says(said, "now runs node 2", "this host is a voter", r"copy +color")
-        a.ctl(*re.search(r"(?m)^ *raftctl (merge .*) --data-dir", said)[1].split())
+        a.ctl(*re.search(r"(?m)^ *raftctl (merge .*) --data-dir", said)[1].split(), "--yes")
         says(web.ctl("rejoin", *new.invite("--role", "client")), "this host is a client")
         a.kill()
         a.start()
@@ -148,7 +148,7 @@ def test_the_old_cluster_is_named_after_a_restore_until_its_hosts_and_data_are_b
         backup.rename(env.dir / "moved.backup")
         check("raftctl merge" not in a.ctl("doctor"), "doctor advises a backup that was moved away")
         (env.dir / "moved.backup").rename(backup)
-        said = a.ctl("leave")
+        said = a.ctl("leave", "--yes")
         check("Keep it" in said and not re.search(r"rm -r \S*/nodes", said), f"leave suggests deleting the data: {said}")
 
 
