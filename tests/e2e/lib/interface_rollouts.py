@@ -62,7 +62,7 @@ class Rollouts(ExitStack):
         yield "all hosts are stopped", self.observe
 
     def states_of_services(self):
-        """Like states(), for the results that 1.2.0 has added. Uses two other hosts."""
+        """Like states(), for the results that describe a service. Uses two other hosts."""
         d, e = hosts = [self.enter_context(HostWithUnit(self.cluster, name)) for name in "de"]
         deploy(self.cluster, {"conf": "first"})
         for host in hosts:

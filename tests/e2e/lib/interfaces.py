@@ -3,7 +3,7 @@
     json leader: .id is int
     metric raftfs_role gauge
 
-Each function yields such lines for one kind of interface. The functions must also work with the programs of every
+Each function yields such lines for one kind of interface. The functions must also work with the programs of the last
 release: if the programs lack something, its lines are missing. So add rows to the tables, but never change or remove one."""
 
 import fcntl
@@ -36,10 +36,8 @@ MOUNT_OPTIONS = """
 
 # For each table of the cluster file: settings, with the lowest and the highest value. Commas separate settings that need each other.
 SETTINGS = {
-    "cluster": "data_directory='d' protocol_version_max=1 protocol_version_max=2 quota_bytes=1 quota_bytes=9223372036854775807 "
-               "memory_bytes=8388608 memory_bytes=1099511627776 protocol_version_max=3 protocol_version_max=4 protocol_version_max=5 "
-               "protocol_version_max=6 protocol_version_max=7 protocol_version_max=8 protocol_version_max=9 "
-               "check_interval_s=0 check_interval_s=31536000",
+    "cluster": "data_directory='d' protocol_version_max=9 protocol_version_max=10 quota_bytes=1 quota_bytes=9223372036854775807 "
+               "memory_bytes=8388608 memory_bytes=1099511627776 check_interval_s=0 check_interval_s=31536000",
     "raft": "heartbeat_interval_ms=149 election_timeout_ms.min=2,election_timeout_ms.max=2,heartbeat_interval_ms=1 "
             "election_timeout_ms.min=60000,election_timeout_ms.max=60000,heartbeat_interval_ms=59999",
     "client": "session_timeout_ms=1000 session_timeout_ms=3600000",
@@ -149,7 +147,7 @@ COMMANDS = """
       suspend 1 0.001
 """
 
-# The same for a host of `raftctl init`, since 0.2.0. These rows run once, with --json, and their exit codes count too.
+# The same for a host of `raftctl init`. These rows run once, with --json, and their exit codes count too.
 HOST_COMMANDS = """
     set app/conf one
     set app/old old --mode 600 --owner 1:1
@@ -229,7 +227,7 @@ HOST_COMMANDS = """
     log
 """
 
-# The same since 0.3.0, on another host. {number} is the number of the newest command in the log, and {key} a public key of age.
+# The same on another host. {number} is the number of the newest command in the log, and {key} a public key of age.
 # A slow command ends a job, so the command before `undo --job` creates a key that never existed.
 JOB_COMMANDS = """
     deploy source app --dry-run
@@ -280,7 +278,7 @@ JOB_COMMANDS = """
     leave --clone
 """
 
-# The same since 0.4.0, on the first of two servers. Node 3 is their witness.
+# The same on the first of two servers. Node 3 is their witness.
 SERVER_COMMANDS = """
     member list
     cert list
@@ -316,7 +314,7 @@ WITNESS_COMMANDS = """
     leave --dry-run
 """
 
-# The same since 1.0.0, on a single host.
+# The same on a single host.
 LOCK_COMMANDS = """
     lock run job -- true
     lock run job -- false
@@ -333,7 +331,7 @@ LOCK_COMMANDS = """
     revert conf --to then --touch -y
 """
 
-# The same since 1.1.0, on the standby d of the voter a.
+# The same on the standby d of the voter a.
 STANDBY_COMMANDS = """
     member list
     token create --role standby
@@ -381,11 +379,11 @@ API_REQUESTS = (
 
 WRONG = ("config check value", "get ../wrong", "frobnicate")  # for other rows, the exit code 2 means that a release lacks the command
 
-# Lines whose wording may change. Older releases print "last good check".
-SENTENCES = re.compile("survives|^(backup|history|warning): |^to find the cause|^last (good|successful store) check|^$")
+# Lines whose wording may change.
+SENTENCES = re.compile("survives|^(backup|history|warning): |^to find the cause|^last successful store check|^$")
 
-WORD_FIELDS = ("kind", "role", "type", "mode", "state")  # JSON fields whose values are words from a fixed set
-LATER_WORD_FIELDS = ("action", "right", "fallback", "past_mode", "workload", "seen")  # the same; older lists have only their type
+# JSON fields whose values are words from a fixed set.
+WORD_FIELDS = ("kind", "role", "type", "mode", "state", "action", "right", "fallback", "past_mode", "workload", "seen")
 
 
 def shape_of(line):
@@ -405,8 +403,6 @@ def fields_of(value, path=""):
         yield f"{path} is {value!r}"
     else:
         yield f"{path} is {'null' if value is None else type(value).__name__}"
-        if isinstance(value, str) and path.rsplit(".", 1)[-1] in LATER_WORD_FIELDS:
-            yield f"{path} is {value!r}"
 
 
 def json_values(text):
@@ -424,8 +420,6 @@ def commands_and_options(env):
     for words in [["raftd"], ["raftfs"], ["raftctl"]] + [["raftctl", command] for command in commands]:
         yield f"command {' '.join(words)}"
         options = re.findall(r"^  (--?[a-z][a-z-]*)", help_of(*words), re.M)
-        if len(words) == 2 and "--data-dir" not in options and help_of(*words, "--data-dir", "dir"):  # accepted, but without effect
-            options.append("--data-dir")
         for option in options:
             if len(words) == 1 or option not in ("--cluster", "--endpoint", "--cert", "--timeout", "--json"):
                 yield f"option {' '.join(words)} {option}"
@@ -653,9 +647,7 @@ def hidden_files_and_attributes(env, host):
 
 
 def running_host(env):
-    """What 0.2.0 has added, on a host of `raftctl init`."""
-    if b"snapshot" not in run([program("raftctl"), "--help"], env.dir).stdout.split():
-        return
+    """etcd's API, the history and access rules, on a host of `raftctl init`."""
     with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
         host = cluster.host("a").init("--cluster-name", "e2e")
         yield from api_routes(host)
@@ -672,9 +664,7 @@ def create_source_and_remote(env):
 
 
 def host_with_jobs(env):
-    """What 0.3.0 has added, on a host of `raftctl init`."""
-    if b"deploy" not in run([program("raftctl"), "--help"], env.dir).stdout.split():
-        return
+    """Jobs, deployments and settings for backups, on a host of `raftctl init`."""
     create_source_and_remote(env)
     new_key(env.dir / "wrong-key")
     with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
@@ -698,9 +688,6 @@ def probes_and_leader_moves(leader):
 
 
 def servers_with_witness(env):
-    """What 0.4.0 has added, on hosts of `raftctl init`."""
-    if b"--witness" not in run([program("raftd"), "--help"], env.dir).stdout:
-        return
     create_source_and_remote(env)
     (env.dir / "patterns").write_text("*.pid\n/unmatched\n")
     nodes = "".join(f"[[node]]\nid={id}\nhost='127.0.0.1'\nport={id}\n" for id in (1, 2, 3))
@@ -717,15 +704,11 @@ def servers_with_witness(env):
 
 
 def host_with_lock_run(env):
-    """What 1.0.0 has added, on a host of `raftctl init`."""
-    if b"--advertise" not in run([program("raftd"), "--help"], env.dir).stdout:
-        return
     with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
         yield from host_command_results(env, cluster.host("a").init("--cluster-name", "e2e"), LOCK_COMMANDS)
 
 
 def standby_and_takeover(env):
-    """What 1.1.0 has added for a second site, on hosts of `raftctl init`."""
     with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
         a = cluster.host("a").init("--cluster-name", "e2e")
         d, = join_standbys(cluster, a, "d")
@@ -769,3 +752,17 @@ def without_cluster(env, tree):
     yield from commands_and_options(env)
     yield from mount_options_and_settings(env)
     yield from make_targets_and_installed_files(env, tree)
+
+
+def documented(lines, tree):
+    """The lines that the manual in `tree` promises. It promises all of raftctl's JSON and all metrics. Of the make targets,
+    the examples, the lines of .raft/status and the fields of /api/status, it promises only those that it names."""
+    pages = [tree / "README.md", *(page for part in ("guide", "reference", "man") for page in (tree / "docs" / part).iterdir())]
+    manual = re.sub(r"\\f[BIRP]|\\(?=-)", "", "\n".join(page.read_text() for page in pages))  # without the markup of man pages
+
+    def needed_names(line):
+        if match := re.match(r"route /api/status: (\.\S+) is ", line):
+            return re.findall(r"\w+", match[1])
+        match = re.search(r"^(make .*)|^installed .*/share/doc/.*/(.*)|\.raft/status[^:]*: (\w+)", line)
+        return filter(None, match.groups()) if match else []
+    return [line for line in lines if all(re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", manual) for name in needed_names(line))]

@@ -1,6 +1,6 @@
-"""The programs of the earlier releases, which scripts/build-release.sh builds.
+"""The releases, and the programs of the last one, which scripts/build-release.sh builds.
 
-    with release("0.4.0"):
+    with release(LAST_RELEASE):
         cluster.start(1)        # the raftd of that release
     cluster.start(2)            # today's raftd
 """
@@ -12,10 +12,10 @@ from pathlib import Path
 
 import harness
 
-# Two releases had the number 0.1.0, so these two are named by their commits.
-RELEASES = ("5a7681b", "908e144", "0.2.0", "0.3.0", "0.4.0", "1.0.0", "1.1.0", "1.2.0")
-# The newest protocol version of each. The first release has its own.
-PROTOCOLS = {"908e144": 1, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "1.0.0": 6, "1.1.0": 7, "1.2.0": 8}
+# Each has stored samples. Two releases had the number 0.1.0, so these two are named by their commits.
+RELEASES = ("5a7681b", "908e144", "0.2.0", "0.3.0", "0.4.0", "1.0.0", "1.1.0", "1.2.0", "1.3.0")
+LAST_RELEASE = RELEASES[-1]
+LAST_PROTOCOL = 9  # the newest protocol version of LAST_RELEASE, and the oldest one that today's programs use
 
 
 def protocol_of_today():

@@ -1,10 +1,11 @@
 """Scripts that were written for a release keep working.
 
-released/COMMIT/ lists what the programs of a release offer, as interfaces.py and the files interface_*.py describe it.
-Today's programs must offer all of that.
-To add a release, add it to releases.py, build it in a tree of its own, and run:
+released/RELEASE/ lists what the programs of the last release offer, as interfaces.py and the files interface_*.py describe it.
+Only what that release's manual documents is listed, and today's programs must offer all of it.
+To record a release, add it to releases.py, delete the folder of the release before, and run:
 
-    E2E_RECORD=tests/e2e/upgrades/released/COMMIT RAFTFS_BIN=TREE/bin python3 tests/e2e/run.py -k test_every_released
+    scripts/build-release.sh RELEASE
+    E2E_RECORD=1 RAFTFS_BIN=build/releases/RELEASE/bin tests/e2e/run.py -k test_every_released
 """
 
 import os
@@ -16,34 +17,27 @@ import interface_splits
 import interface_states
 import interfaces
 from harness import BIN, TREE, check, equal, errno_of, limit, program, run, slow, text_of, wait_for
-from releases import RELEASES
+from releases import LAST_RELEASE
 
-RELEASED = Path(__file__).with_name("released")
-RECORD = os.environ.get("E2E_RECORD")
+RELEASED = Path(__file__).with_name("released") / LAST_RELEASE
+RECORD = os.environ.get("E2E_RECORD") == "1"
 SETTLE_S = 15  # after this time, a release has noticed each fault of interface_states.py
-# Examples that `raftctl sync` has replaced. Users run their own copies of them, which recipes_released.py tests.
-REPLACED = {f"installed /usr/local/share/doc/raftfs/examples/recipes/{name}" for name in (
-    "backends/backends-list", "backends/backends-update", "backends/backends@.service", "certificate/certificate-load",
-    "certificate/certificate-load.service", "rollout/nginx-rollout", "rollout/nginx-rollout-agent", "rollout/nginx-rollout-check",
-    "rollout/nginx-rollout-switch", "rollout/nginx-rollout.default", "rollout/nginx-rollout.service", "secrets/raftfs-secrets",
-    "secrets/raftfs-secrets@.service")}
 
 
-def released_lines(name, since):
-    for version in RELEASES[RELEASES.index(since):]:
-        yield from ((version, line) for line in (RELEASED / version / name).read_text().splitlines())
+def released_lines(name):
+    return [] if RECORD else (RELEASED / name).read_text().splitlines()
 
 
-def compare(name, lines, since=RELEASES[0]):
-    """Check that `lines` contain the file `name` of each release from `since` on. With E2E_RECORD, write that file instead."""
+def compare(name, lines):
+    """Check that `lines` contain the release's file `name`. With E2E_RECORD, write that file instead."""
     found = set(lines)
     if RECORD:
-        Path(RECORD).mkdir(parents=True, exist_ok=True)
-        (Path(RECORD) / name).write_text("".join(f"{line}\n" for line in sorted(found)))
+        RELEASED.mkdir(exist_ok=True)
+        (RELEASED / name).write_text("".join(f"{line}\n" for line in interfaces.documented(sorted(found), BIN.parent)))
         return
-    equal(sorted(path.name for path in RELEASED.iterdir()), sorted(RELEASES), f"the releases in {RELEASED}")
-    lost = [f"{version}: {line}" for version, line in released_lines(name, since) if line not in found and line not in REPLACED]
-    check(not lost, "\n  ".join(["the programs no longer offer what was released:", *lost]))
+    equal(os.listdir(RELEASED.parent), [LAST_RELEASE], f"the releases in {RELEASED.parent}")
+    lost = [line for line in released_lines(name) if line not in found]
+    check(not lost, "\n  ".join([f"the programs no longer offer what {LAST_RELEASE} did:", *lost]))
 
 
 def lines_of_state(state, observe, released):
@@ -77,66 +71,66 @@ def test_every_released_output_exit_code_route_and_metric_is_unchanged(env):
 
 @limit(120)
 def test_every_released_output_of_a_host_and_of_etcds_api_is_unchanged(env):
-    compare("host.txt", interfaces.running_host(env), since="0.2.0")
+    compare("host.txt", interfaces.running_host(env))
 
 
 @limit(120)
 def test_every_released_output_for_jobs_deployments_and_backup_settings_is_unchanged(env):
-    compare("jobs.txt", interfaces.host_with_jobs(env), since="0.3.0")
+    compare("jobs.txt", interfaces.host_with_jobs(env))
 
 
 @limit(180)
 def test_every_released_output_of_two_servers_and_a_witness_is_unchanged(env):
-    compare("witness.txt", interfaces.servers_with_witness(env), since="0.4.0")
+    compare("witness.txt", interfaces.servers_with_witness(env))
 
 
 @limit(120)
 def test_every_released_output_of_lock_run_and_of_short_options_is_unchanged(env):
-    compare("locks.txt", interfaces.host_with_lock_run(env), since="1.0.0")
+    compare("locks.txt", interfaces.host_with_lock_run(env))
 
 
 @limit(240)
 def test_every_released_value_for_a_state_of_nodes_and_mounts_is_unchanged(env):
-    released = [] if RECORD else [line for _, line in released_lines("states.txt", "1.0.0")]
+    released = released_lines("states.txt")
     with interface_states.FailingCluster(env.dir / "cluster") as cluster:
         lines = [line for state, observe in cluster.states() for line in lines_of_state(state, observe, released)]
-    compare("states.txt", lines, since="1.0.0")
+    compare("states.txt", lines)
 
 
 def test_every_released_role_of_a_node_outside_the_cluster_is_unchanged(env):
-    compare("roles.txt", interfaces.roles_outside_the_cluster(env), since="1.0.0")
+    compare("roles.txt", interfaces.roles_outside_the_cluster(env))
 
 
 @limit(240)
 def test_every_released_value_for_a_state_of_a_rollout_is_unchanged(env):
-    released = [] if RECORD else [line for _, line in released_lines("rollouts.txt", "1.1.0")]
+    released = released_lines("rollouts.txt")
     with interface_rollouts.Rollouts(env) as rollouts:
         lines = [line for state, observe in rollouts.states() for line in lines_of_state(state, observe, released)]
-    compare("rollouts.txt", lines, since="1.1.0")
+    compare("rollouts.txt", lines)
 
 
 @limit(120)
 def test_every_released_output_of_sync_rollout_and_deploy_wait_is_unchanged(env):
     with interface_rollouts.Rollouts(env) as rollouts:
-        compare("sync.txt", rollouts.command_results(), since="1.1.0")
+        compare("sync.txt", rollouts.command_results())
 
 
 @limit(180)
 def test_every_released_output_of_a_standby_a_takeover_and_a_merge_is_unchanged(env):
-    compare("sites.txt", interfaces.standby_and_takeover(env), since="1.1.0")
+    compare("sites.txt", interfaces.standby_and_takeover(env))
 
 
 @limit(180)
 def test_every_released_value_for_a_failing_service_of_sync_is_unchanged(env):
-    released = [] if RECORD else [line for _, line in released_lines("services.txt", "1.2.0")]
+    released = released_lines("services.txt")
     with interface_rollouts.Rollouts(env) as rollouts:
         lines = [line for state, observe in rollouts.states_of_services() for line in lines_of_state(state, observe, released)]
-    compare("services.txt", lines, since="1.2.0")
+    compare("services.txt", lines)
 
 
 @limit(180)
 def test_every_released_output_for_a_split_is_unchanged(env):
-    compare("splits.txt", [*interface_splits.after_recovery(env), *interface_splits.in_split_brain(env)], since="1.2.0")
+    compare("splits.txt", [*interface_splits.after_recovery(env), *interface_splits.in_split_brain(env)])
 
 
 def test_a_mount_with_commit_close_commits_each_write_at_once(env):
