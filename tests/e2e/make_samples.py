@@ -9,6 +9,7 @@ import json
 import lzma
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -26,21 +27,24 @@ import sample_splits  # noqa: E402
 import sample_sync  # noqa: E402
 from disks import MIB, SmallDisk  # noqa: E402
 from harness import check, cluster_toml, equal, tls_toml, wait_for  # noqa: E402
+from make_trees import make, make_tree  # noqa: E402
 from releases import is_since, release  # noqa: E402
 from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded,  # noqa: E402
                              features_of_host, features_of_sample)
 from sample_files import commit_at_close, create_files, create_plain_files, create_vanishing, hold_files, pattern  # noqa: E402
-from sample_locks import PassedWriter  # noqa: E402
+from sample_locks import PassedWriter, leave_silent_session  # noqa: E402
 from samples import (API_PORT, HOME, SAMPLES, Embedded, SampleCluster, command, compare, describe, describe_plainly,  # noqa: E402
                      describe_tree, known_fields, managed_hosts, own_home, own_network, unpack)
 from saved_copies import wait_saved  # noqa: E402
 from sites import wait_applied, writes  # noqa: E402
+from synced import SyncedHost  # noqa: E402
 from witnesses import wait_settled  # noqa: E402
 
 FIRST = "5a7681b"  # has -o commit=close; has no owners, no etcd API, no saved copies and no `raftctl init`
 PLAIN = (FIRST, "908e144")  # have no history, no rights, and only keys that are paths
 QUOTA = f"quota_bytes = {1 << 43}\n"
 HELD = "protocol_version_max = 1\n"  # in 5a7681b: no locks, xattrs, quotas, transactions, backups and changes of members
+PINNED = "protocol_version_max = 8\n"
 DISK_BYTES = 512 * MIB  # gives segments of 4 MiB, and a flush after 4 MiB
 
 
@@ -166,6 +170,8 @@ def make_cluster(version, suffix="", settings=QUOTA):
 
     fill("flushed")
     held += hold_files(mount / "flushed", complete)
+    if is_since(version, "1.3.0"):
+        leave_silent_session(cluster, "flushed")
     (mount / "large").write_bytes(pattern("large", 2 * MIB + 1))
     with open(mount / "freed", "wb") as f:
         for _ in range(40 * 64):
@@ -192,6 +198,8 @@ def make_cluster(version, suffix="", settings=QUOTA):
     cluster.wait_agreed()
     cluster.kill(3)
     fill("logged")
+    if is_since(version, "1.3.0"):
+        leave_silent_session(cluster, "logged")
     uncommitted = os.open(mount / "uncommitted", os.O_WRONLY | os.O_CREAT, 0o644)
     os.write(uncommitted, b"committed")
     freed = os.open(mount / "freed", os.O_WRONLY)
@@ -228,6 +236,8 @@ def make_cluster(version, suffix="", settings=QUOTA):
             settled = without_running_command if part == "history" else lambda facts: facts
             equal(settled(manifest[name][part]), settled(shown[part]), f"{part} after the restart {name}")
     write_manifest(f"{version}/cluster{suffix}", manifest)
+    if suffix:
+        return
     if complete:
         make_backup(version, f"{version}/backup", HOME / "backup", shown)
     if version not in PLAIN:
@@ -436,6 +446,45 @@ def make_sync(version, name="sync", create=sample_sync.create):
     write_manifest(f"{version}/{name}", manifest)
 
 
+def make_sync_disks(version, name, create):
+    write_toml(HOME, version, [1])
+    cluster = SampleCluster(HOME, 1)
+    cluster.start()
+    cluster.wait_ready()
+    images = create(cluster)
+    cluster.kill(1)
+    pack(f"{version}/{name}", HOME, "cluster.toml", "data", *images)
+
+
+def create_links(cluster):
+    """Returns the names of two disk images. The local directory is the top of one disk, and the directory "site" of the other."""
+    make(cluster.mount("a") / "app", {"conf": "good", "sub/deep/file": "deep", "link": "->conf"}).chmod(0o700)
+    cluster.mounts["a"].stop()
+    for name, below in (("whole", ""), ("part", "site")):
+        with SmallDisk(HOME / name, 8 * MIB) as disk:
+            top = make_tree(disk.path / below, {"displaced": "before"})
+            cluster.ctl("sync", "app", top, "--once", "--in-place", "--force")
+            (top / "local").write_text("mine")
+            check((top / "conf").is_symlink(), "the release has made no links")
+    return "whole.img", "part.img"
+
+
+def create_packed(cluster):
+    cluster.ctl("set", "app/conf", "untested")
+    with SmallDisk(HOME / "whole", 8 * MIB) as disk, SyncedHost(cluster, "h") as host:
+        make_tree(disk.path, {"conf": "mine"})
+        host.args = ["sync", "app", disk.path, "--in-place", "--force", "--exec", "echo reloading; sleep 5"]
+        host.start().wait_said("reloading")
+        children = host.children()
+        os.kill(next(p for p in children if Path(f"/proc/{p}/comm").read_text() == "sync-rescuer\n"), signal.SIGKILL)
+        host.proc.kill()
+        check((disk.path / ".raftctl-sync/original.tar.gz").exists(), "the release has packed nothing")
+        equal((disk.path / "conf").read_text(), "untested", "the file after the kill")
+        wait_for(lambda: subprocess.run(["umount", disk.path], capture_output=True).returncode == 0, 20, "the unmount")
+        disk.mounted = False
+    return ["whole.img"]
+
+
 def makers(version):
     found = {"cluster": make_cluster, "embedded": make_embedded}
     if version == FIRST:
@@ -446,6 +495,12 @@ def makers(version):
         found.update(standby=make_standby, takeover=make_takeover, sync=make_sync)
     if is_since(version, "1.2.0"):
         found.update({"split": make_split, "sync-broken": lambda v: make_sync(v, "sync-broken", sample_sync.create_broken)})
+    if version == "1.1.0":
+        found["sync-links"] = lambda v: make_sync_disks(v, "sync-links", create_links)
+    if version == "1.2.0":
+        found["sync-packed"] = lambda v: make_sync_disks(v, "sync-packed", create_packed)
+    if version == "1.3.0":
+        found["cluster-protocol-8"] = lambda v: make_cluster(v, "-protocol-8", QUOTA + PINNED)
     return {**found, "saved": make_saved, "init": make_init}
 
 

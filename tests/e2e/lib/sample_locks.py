@@ -1,9 +1,11 @@
-"""Locks that overtake a waiting lock (added in protocol version 6), for the stored samples and for the tests of upgrades."""
+"""Locks that overtake a waiting lock, and locks of a suspended session, for the stored samples and for the tests of upgrades."""
 
 import json
+import os
 
-from harness import check, equal, wait_for
+from harness import Mount, check, equal, errno_of, wait_for
 from locker import Locker
+from sample_files import hold_files
 
 
 class PassedWriter:
@@ -31,3 +33,19 @@ class PassedWriter:
     def close(self):
         for locker in (self.writer, *self.readers):
             locker.end()
+
+
+def leave_silent_session(cluster, name):
+    """Kills a mount that holds locks in NAME/silent, and waits for its session to time out. From protocol version 9 on,
+    the cluster then suspends the session, and keeps its locks."""
+    toml = cluster.toml.with_name("silent.toml")
+    toml.write_text(cluster.toml.read_text().replace("session_timeout_ms = 3600000", "session_timeout_ms = 5000"))
+    mount, seen = Mount(cluster.directory, "silent", ["--cluster", toml]), cluster.mounts["sample"] / name / "silent"
+    (mount / name / "silent").mkdir()
+    *locked, unlinked = hold_files(mount / name / "silent")
+    unlinked.close()  # the cluster would free this file while a test compares the quotas
+    os.setxattr(locked[1].fileno(), "user.raft.owner", b"open")
+    mount.kill()
+    for file in locked:
+        errno_of(file.close)
+    wait_for(lambda: not (seen / "shared-flock").exists(), 30, "the session of the killed mount to time out")
