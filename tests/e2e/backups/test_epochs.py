@@ -32,13 +32,8 @@ def check_lost(mount, fd, name):
 
 
 @limit(60)
-def test_two_restores_of_one_backup_share_no_numbers_at_protocol_version_1(env):
+def test_two_restores_of_one_backup_share_no_numbers(env):
     with api_cluster(env, 1) as c:
-        c.stop()
-        shutil.rmtree(c.data(1))
-        c.toml.write_text(c.toml.read_text().replace("[cluster]\n", "[cluster]\nprotocol_version_max = 1\n"))
-        c.start()
-        c.wait_ready()
         c.ctl("set", "kept", "1")
         c.ctl("backup", env.dir / "backup")
         mount, ids = c.mount(), [cluster_id(c, 1)]

@@ -37,7 +37,7 @@ class RawClient(rawpeer.Peer):
         context.load_cert_chain(cluster.tls / f"{name}.pem", cluster.tls / f"{name}.key")
         self.socket = context.wrap_socket(self.socket)
         self.ids, self.revocations, self.session, self.seen = itertools.count(1), collections.deque(), 0, 0
-        self.send(rawpeer.hello(cluster.name.encode(), high=3))
+        self.send(rawpeer.hello(cluster.name.encode()))
         self.next_frame(rawpeer.HELLO_REPLY)
         wait_for(lambda: self.ask_status().get(6), 10, "a leader")
         self.term = self.ask_status()[5]

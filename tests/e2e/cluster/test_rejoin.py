@@ -159,9 +159,9 @@ def test_rejoin_names_a_running_release_that_is_too_old(env):
         b, = join_standbys(cluster, a, "b")
         a.ctl("member", "remove", b.id, "--yes")
         settings, invitation = b.toml.read_text(), a.invite()
-        b.toml.write_text(settings.replace("[cluster]\n", "[cluster]\nprotocol_version_max = 8\n"))  # raftctl stays newer than the node
+        b.toml.write_text(settings.replace("[cluster]\n", "[cluster]\nprotocol_version_max = 9\n"))  # raftctl stays newer than the node
         said = b.ctl("rejoin", *invitation, "--force", "--timeout", 2, code=3)
-        says(said, rf"protocol version \d+, but the running node {b.id} supports only 8. Upgrade this host")
+        says(said, rf"protocol version \d+, but the running node {b.id} supports only 9. Upgrade this host")
         b.stop()
         b.toml.write_text(settings)
         b.launch().wait_said("already belongs")

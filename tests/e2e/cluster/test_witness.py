@@ -14,7 +14,6 @@ from hosts import HostCluster
 from load import Load
 from managed import ManagedCluster
 from rawpeer import fields, frame, message
-from releases import protocol_of_today
 from terminals import Terminal, showing
 from witnesses import MARKER, add_witness, files_with, start_with_witness, wait_settled
 
@@ -124,11 +123,11 @@ def test_the_certificate_of_a_witness_can_read_and_change_nothing(env):
             peer.send(hello)
             return peer, fields(peer.receive()[1])
 
-        peer, reply = greet(3, rawpeer.hello(cluster.name.encode(), high=protocol_of_today()))
+        peer, reply = greet(3, rawpeer.hello(cluster.name.encode()))
         peer.close()
         cluster.kill(3)
         for kind, payload in ((rawpeer.RAFT, message(f1=APPEND, f2=3, f3=1, f4=99)), (SNAPSHOT, message(f1=3, f2=1, f3=99, f4=99, f5=99))):
-            peer, answer = greet(1, rawpeer.hello(cluster.name.encode(), 3, reply[4], 1, high=protocol_of_today()))
+            peer, answer = greet(1, rawpeer.hello(cluster.name.encode(), 3, reply[4], 1))
             equal(answer.get(5, 0), 0, "the error in the answer to the hello")
             peer.send(frame(kind, payload))
             check(peer.closed(), f"the node has accepted a frame of type {kind}")

@@ -171,19 +171,6 @@ def test_status_has_a_quota_and_a_storage_version(env):
             check(0 < int(status["dbSizeQuota"]) - int(status["dbSize"]) < disk.f_blocks * disk.f_frsize, f"the quota in {status}")
 
 
-def test_protocol_version_1_has_reads_and_refuses_changes(env):
-    with api_cluster(env, 1, start=False) as cluster:
-        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", "[cluster]\nprotocol_version_max = 1\n"))
-        cluster.start()
-        cluster.wait_ready()
-        cluster.api(1).put(b"/a", b"json")
-        with Grpc(cluster.api_hosts()[0]) as etcd:
-            for method in "KV/Put", "KV/DeleteRange":
-                code, text = etcd.error(method, key=b"/a")
-                check(code == "FAILED_PRECONDITION" and "upgrade all nodes" in text, f"the error of {method}: {code} {text}")
-            equal(etcd.get(**prefix(b"/")), [(b"/a", b"json")], "the keys")
-
-
 def check_rights(app, viewer, admin):
     foreign = admin.call("Lease/LeaseGrant", TTL=600)["ID"]
     for key in b"/secret/pw", b"secret/pw", b"/secret/pw/", b"//secret/pw", b"/secret/\0":

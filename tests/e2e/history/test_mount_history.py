@@ -338,15 +338,3 @@ def test_only_local_reads_of_the_past_work_without_a_majority(env):
             f.close()
         equal((history(local) / "s/key").read_text(), "old", "the past with read=local")
         refused_mount(env, cluster, "at=s,timeout=0.2", 3, "no quorum")
-
-
-def test_an_older_cluster_has_no_history(env):
-    with env.cluster(n=1, start=False) as cluster:
-        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", "[cluster]\nprotocol_version_max = 1\n"))
-        cluster.start()
-        cluster.wait_ready()
-        mount = cluster.mount()
-        for path in (history(mount), history(mount) / "now"):
-            equal(errno_of(os.listdir, path), "ENOTSUP", f"listing {path.name}")
-            check_last_error(mount, "protocol version 1, which has no history")
-        refused_mount(env, cluster, "at=now", 32, "protocol version 1, which has no history")

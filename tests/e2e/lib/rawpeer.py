@@ -5,6 +5,7 @@ import socket
 import struct
 
 from harness import slow
+from releases import LAST_PROTOCOL, protocol_of_today
 
 HELLO, HELLO_REPLY, RAFT, REQUEST, REPLY, KEEP_ALIVE, _, STATUS_REQUEST, STATUS = range(1, 10)
 PAYLOAD_MAX = 8 << 20
@@ -78,7 +79,7 @@ def fields(payload):
     return found
 
 
-def hello(cluster=b"", node_id=0, incarnation=1, to_node=0, low=1, high=1, **more):
+def hello(cluster=b"", node_id=0, incarnation=1, to_node=0, low=LAST_PROTOCOL, high=protocol_of_today(), **more):
     return frame(HELLO, message(f1=low, f2=high, f3=cluster, f4=node_id, f5=incarnation, f6=to_node, **more))
 
 

@@ -6,7 +6,6 @@ from contextlib import contextmanager
 from caches import freeze, stopped_by_signal, wait_cached
 from harness import check, equal, limit, slow, wait_for
 from hosts import HostCluster
-from lock_checks import waits
 from locker import Locker
 
 LONG_SESSIONS = "[client]\nsession_timeout_ms = 600000\n"
@@ -66,20 +65,6 @@ def test_a_new_leader_keeps_a_lock_for_a_silent_mount_that_has_not_claimed_it(en
                 equal(waiter("flock", "EX NB"), "EAGAIN", "the lock that a process on the silent mount holds")
                 waiter.begin("flock", "EX")
                 wait_for(lambda: b"waiting" in cluster.ctl("lock", "list").stdout, 10, "the request to enter the queue")
-            hand_over(holder, waiter)
-
-
-@limit(90)
-def test_with_protocol_version_1_a_request_waits_until_the_silent_mount_has_reported(env):
-    with env.cluster(n=1, more=LONG_SESSIONS, start=False) as cluster:
-        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", "[cluster]\nprotocol_version_max = 1\n"))
-        cluster.start()
-        a, b = cluster.mount("a"), cluster.mount("b")
-        with process_with(a / "lock") as holder, process_with(b / "lock") as waiter:
-            with lock_without_claim(cluster, a, holder):
-                waiter.begin("flock", "EX")
-                (b / "other").write_bytes(b"other changes continue")
-                waits(waiter, "a lock that a process on the silent mount holds")
             hand_over(holder, waiter)
 
 

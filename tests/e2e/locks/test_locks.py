@@ -188,7 +188,7 @@ def test_a_client_that_asks_about_a_lock_does_not_take_the_place_of_the_waiting_
         two.begin("flock", "EX")
         waits(two, "the second")
         asked = next(l for l in json.loads(c.ctl("lock", "list", "--json").stdout) if l["state"] == "waiting")
-        peer = rawpeer.Peer(c.address(c.wait_leader()), rawpeer.hello(c.name.encode(), high=2))
+        peer = rawpeer.Peer(c.address(c.wait_leader()), rawpeer.hello(c.name.encode()))
         op = rawpeer.message(f1=LOCK_AWAIT, f3=asked["inode"], f5=int(asked["owner"], 16), f6=asked["asked"], f7=asked["session"])
         peer.send(rawpeer.frame(rawpeer.REQUEST, rawpeer.message(f1=1, f7=op)))
         equal(peer.receive()[0], rawpeer.REPLY, "type of the answer, which says that the lock waits")

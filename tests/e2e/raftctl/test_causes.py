@@ -4,18 +4,8 @@ import json
 import subprocess
 
 from commands import says
-from harness import Mount, check, detach, equal, limit, text_of, wait_for
+from harness import Mount, check, detach, equal, limit, wait_for
 from managed import ManagedCluster
-
-
-@limit(60)
-def test_a_held_protocol_version_is_not_blamed_on_an_old_release(env):
-    with env.cluster(1, start=False) as cluster:
-        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", "[cluster]\nprotocol_version_max = 1\n"))
-        cluster.start()
-        for command in ("history", "on"), ("log",), ("set", "key", "value", "--mode", "600"), ("snapshot", "create", "old"):
-            said = text_of(cluster.ctl(*command, code=1))
-            check("Node 1 has protocol_version_max = 1" in said and " runs " not in said, f"{command} says: {said}")
 
 
 @limit(60)

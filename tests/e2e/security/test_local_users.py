@@ -125,23 +125,6 @@ def test_a_large_secret_never_has_a_wider_mode_and_lists_work_as_with_open(env):
         equal([op[54] for op in ops if 54 in op], [narrow], "lists that the temporary file got")
 
 
-def test_protocol_version_1_has_the_umask_of_files_and_refuses_the_options(env):
-    with env.cluster(n=1, start=False) as cluster:
-        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", "[cluster]\nprotocol_version_max = 1\n"))
-        cluster.start()
-        cluster.wait_ready()
-        with umask(0o077):
-            cluster.ctl("set", "small", "x")
-            cluster.ctl("set", "large", "-", data=LARGE)
-            cluster.ctl("txn", data=b"set txn x\n")
-        said = text_of(cluster.ctl("set", "--mode", "600", "refused", "x", code=1))
-        check("--mode and --owner need protocol version 3" in said, said)
-        with umask(0o666):
-            check("this umask needs" in text_of(cluster.ctl("set", "refused", "x", code=1)), "the error for the mode 0")
-        m = cluster.mount()
-        equal({name: rights(m / name)[0] for name in os.listdir(m.path)}, dict.fromkeys(("small", "large", "txn"), "0o600"), "modes")
-
-
 # ---- .raft/ ----
 
 def events_of(mount, who):

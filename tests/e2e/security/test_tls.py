@@ -194,14 +194,14 @@ def test_a_client_certificate_does_not_let_a_program_act_as_a_node(env):
     with tls_cluster(env) as cluster:
         name = cluster.name.encode()
         for cert in ("client-main", "admin-main", "node-3"):
-            peer = TlsPeer(cluster, 1, cert, hello(name, node_id=2, incarnation=7, to_node=1, high=2))
+            peer = TlsPeer(cluster, 1, cert, hello(name, node_id=2, incarnation=7, to_node=1))
             code, text = code_of(peer.reply)
             check(code != 0 and "the connecting program says that it is node 2, but its certificate is for" in text,
                   f"{cert} as node 2 was answered {code} {text!r}")
             check(peer.closed(), f"the connection of {cert} as node 2 is still open")
         check("the connecting program says that it is node 2, but its certificate is for admin main" in cluster.log(1).read_text(),
               "the log does not mention the false node")
-        peer = TlsPeer(cluster, 1, "client-main", hello(name, high=2))
+        peer = TlsPeer(cluster, 1, "client-main", hello(name))
         equal(code_of(peer.reply)[0], 0, "a client as a client")
         peer.send(frame(3, message(f1=1))) # a Raft message, which only nodes may send
         check(peer.closed(), "the node accepts a Raft message from a client")

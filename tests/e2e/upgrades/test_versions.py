@@ -1,6 +1,6 @@
 """A running cluster switches to a newer protocol version. With RAFTFS_TEST_NEXT_VERSION in their environment, nodes also support a
-version NEXT, which adds only a flag that does nothing. protocol_version_max = 1 in a node's cluster file makes that node behave like an
-older program."""
+version NEXT, which adds only a flag that does nothing. A pin at the protocol version of the last release makes a node
+behave like a program of that release."""
 
 import errno
 import json
@@ -9,23 +9,23 @@ import os
 from harness import Proc, check, equal, limit, program, text_of, wait_for
 from managed import ManagedCluster
 from rawpeer import REPLY, REQUEST, Peer, fields, frame, hello, message
-from releases import protocol_of_today
+from releases import LAST_PROTOCOL, protocol_of_today
 
-NEXT = protocol_of_today() + 1
+OLD, NEXT = LAST_PROTOCOL, protocol_of_today() + 1
 SESSION_OPEN, PUT = 1, 12 # src/model/op.h
-FLAG_OF_VERSION_4 = 1 << 30
+FLAG_OF_NEXT = 1 << 30
 
 
 def two_versions(env, **options):
-    """A cluster whose programs support versions 1 to NEXT. The environment variable affects only this test's process."""
+    """A cluster whose programs support versions OLD to NEXT. The environment variable affects only this test's process."""
     os.environ["RAFTFS_TEST_NEXT_VERSION"] = "1"
     return env.cluster(**options)
 
 
-def hold(cluster, version=1):
-    """Write a second cluster file, with which a node supports only versions up to `version`. Returns its path."""
+def hold(cluster):
+    """Write a second cluster file, with which a node supports only versions up to OLD. Returns its path."""
     held = cluster.directory / "held.toml"
-    held.write_text(cluster.toml.read_text().replace("[raft]", f"protocol_version_max = {version}\n\n[raft]"))
+    held.write_text(cluster.toml.read_text().replace("[raft]", f"protocol_version_max = {OLD}\n\n[raft]"))
     return held
 
 
@@ -43,7 +43,7 @@ def wait_protocols(cluster, wanted):
 
 
 def mixed(env):
-    """Three nodes, of which node 3 supports only version 1."""
+    """Three nodes, of which node 3 supports only version OLD."""
     cluster = two_versions(env, start=False)
     held = hold(cluster)
     start_held(cluster, 3, held)
@@ -87,7 +87,7 @@ def use(m, text):
 
 def put_with_flag(cluster, flag):
     """The error in the leader's reply to a change with this flag."""
-    peer = Peer(cluster.address(cluster.wait_leader()), hello(cluster.name.encode(), high=4))
+    peer = Peer(cluster.address(cluster.wait_leader()), hello(cluster.name.encode(), high=NEXT))
 
     def ask(session, seq, op):
         peer.send(frame(REQUEST, message(f1=1 + seq, f2=session, f3=seq, f4=seq, f7=op)))
@@ -108,25 +108,25 @@ def test_a_mixed_cluster_works_and_switches_when_its_last_node_is_newer(env):
     cluster, held = mixed(env)
     with cluster:
         m = cluster.mount()
-        wait_protocols(cluster, {1: (1, NEXT), 2: (1, NEXT), 3: (1, 1)})
-        check(f"1 of {NEXT}" in cluster.ctl("status").stdout.decode(), "raftctl status does not show that two nodes are held back")
+        wait_protocols(cluster, {1: (OLD, NEXT), 2: (OLD, NEXT), 3: (OLD, OLD)})
+        check(f"{OLD} of {NEXT}" in cluster.ctl("status").stdout.decode(), "raftctl status does not show that two nodes are held back")
         lead(cluster, 3)
         use(m, "old")
         lead(cluster, 1)
         use(m, "new")
-        equal(put_with_flag(cluster, FLAG_OF_VERSION_4), -errno.EOPNOTSUPP, "a change that one member does not know")
+        equal(put_with_flag(cluster, FLAG_OF_NEXT), -errno.EOPNOTSUPP, "a change that one member does not know")
         cluster.wait_agreed()
-        equal(protocols(cluster), {1: (1, NEXT), 2: (1, NEXT), 3: (1, 1)}, "protocol versions")
+        equal(protocols(cluster), {1: (OLD, NEXT), 2: (OLD, NEXT), 3: (OLD, OLD)}, "protocol versions")
 
         cluster.kill(3) # the cluster must not switch while a member is down
         (m / "alone").write_text("two of three")
-        equal(protocols(cluster), {1: (1, NEXT), 2: (1, NEXT)}, "protocol versions while a member is down")
+        equal(protocols(cluster), {1: (OLD, NEXT), 2: (OLD, NEXT)}, "protocol versions while a member is down")
         cluster.start(3)
         wait_protocols(cluster, {1: (NEXT, NEXT), 2: (NEXT, NEXT), 3: (NEXT, NEXT)})
         use(m, "all")
         equal(put_with_flag(cluster, 1 << 31), -errno.EOPNOTSUPP, "a change that these programs do not know")
         check(not (m / "new").exists(), "a refused change was made")
-        equal(put_with_flag(cluster, FLAG_OF_VERSION_4), 0, "a change that all members know")
+        equal(put_with_flag(cluster, FLAG_OF_NEXT), 0, "a change that all members know")
         cluster.wait_agreed()
         equal((m / "alone").read_text(), "two of three", "a file from before")
 
@@ -144,7 +144,7 @@ def test_an_older_node_is_refused_after_the_switch_with_both_versions_named(env)
         code = cluster.nodes[3].wait(10, "its refusal to start")
         said = cluster.nodes[3].said()
         check(0 < code < 99, f"exit code {code}")
-        check(f"protocol version {NEXT}, but this node supports at most 1" in said, f"versions are not named: {said[-1500:]}")
+        check(f"protocol version {NEXT}, but this node supports at most {OLD}" in said, f"versions are not named: {said[-1500:]}")
         (m / "after").write_text("works")
         cluster.start(3)
         cluster.wait_agreed()
@@ -159,9 +159,8 @@ def test_a_member_that_never_started_neither_delays_the_switch_nor_joins_with_an
         wait_protocols(cluster, {1: (NEXT, NEXT), 2: (NEXT, NEXT)})
         start_held(cluster, 3, hold(cluster))
         wait_for(lambda: f"the connecting program {NEXT} to {NEXT}" in cluster.nodes[3].said(), 10, "node 3 to log why it cannot connect")
-        wait_for(lambda: f"the cluster uses protocol version {NEXT}, the connecting program supports 1 to 1" in cluster.nodes[1].said()
-                 or f"the cluster uses protocol version {NEXT}, the connecting program supports 1 to 1" in cluster.nodes[2].said(), 10,
-                 "another node to log why it is refused")
+        refusal = f"the cluster uses protocol version {NEXT}, the connecting program supports {OLD} to {OLD}"
+        wait_for(lambda: any(refusal in cluster.nodes[id].said() for id in (1, 2)), 10, "another node to log why it is refused")
         m = cluster.mount()
         (m / "a").write_text("two of three")
         equal(cluster.status()[3]["last"], 0, "entries that the refused node has got")
