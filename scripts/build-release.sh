@@ -2,7 +2,7 @@
 # Build the programs of earlier releases from git, into build/releases/RELEASE/bin.
 #
 # usage: scripts/build-release.sh [--quick] RELEASE...
-# A RELEASE is a number from the table of releases in docs/guide/upgrades.md, such as 0.4.0, or any commit.
+# A RELEASE is a number from the table of releases in docs/guide/upgrades.md, such as 1.3.0, or any commit.
 # Programs that are there already are not built again.
 # --quick optimizes less. Such programs would distort a benchmark, so a later call without --quick replaces them.
 # RAFTFS_RELEASES names a directory that has them as RELEASE/bin. Then nothing is built.

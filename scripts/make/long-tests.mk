@@ -7,7 +7,7 @@
 SEEDS        ?= 1..20000
 FUZZ_SECONDS ?= 60
 SOAK_SECONDS ?= 600
-LAST_RELEASE := 1.2.0
+LAST_RELEASE := 1.3.0
 
 # ---- the simulator ----
 
@@ -122,17 +122,17 @@ test-s3: deps-test
 	@S3_PROGRAMS='$(abspath $(S3_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v programs_s3.py
 
-## test-upgrade: build the earlier releases from git, and upgrade real clusters of them (long)
+## test-upgrade: build the last release from git, upgrade real clusters of it, and kill a migration at each step (long)
 test-upgrade: deps-test
-	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0 1.2.0
+	@scripts/build-release.sh $(LAST_RELEASE)
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py upgrade_firewalls.py upgrade_sync.py test_migration.py
+		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_refused.py upgrade_stopped.py test_migration.py
 
 ## test-systemd: under a real systemd, restart, kill and freeze a mount ROUNDS=100 times, make backups, and change sites (needs root)
 test-systemd: deps-test
 	@scripts/deps.sh deb
-	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0 1.2.0
+	@scripts/build-release.sh $(LAST_RELEASE)
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_return.py booted_sites.py booted_sync.py
 
@@ -146,12 +146,11 @@ test-recipes: deps-test
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 recipes_services.py \
 		recipes_rollout.py recipes_certificate.py recipes_secrets.py recipes_peers.py recipes_units.py recipes_released.py recipes_sshd.py
 
-## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of the last release
+## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of the last release, and refuses older ones
 test-last-upgrade: deps-test
 	@scripts/build-release.sh --quick $(LAST_RELEASE)
 	@$(MAKE) $(PARALLEL) programs
-	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -j 4 \
-		-k 'nodes_of_$(subst .,_,$(LAST_RELEASE))|mount_of_$(subst .,_,$(LAST_RELEASE))' upgrade_clusters.py
+	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -j 4 upgrade_clusters.py upgrade_refused.py
 
 ## heavy: programs that take long (git, fio, stress-ng, PostgreSQL, NFS; installed first), and large sizes
 heavy: deps-test

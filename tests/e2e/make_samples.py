@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes the stored samples in tests/samples/ with the programs of a release: make_samples.py RELEASE [SAMPLE...]
+"""Makes the stored samples in tests/samples/ with the programs of the last release: make_samples.py [SAMPLE...]
 
 Each manifest is what the release shows when it opens the finished archive. The script also checks that this equals
 what the mount showed before the nodes were killed. tests/samples/README.md describes the samples.
@@ -9,7 +9,6 @@ import json
 import lzma
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -27,24 +26,20 @@ import sample_splits  # noqa: E402
 import sample_sync  # noqa: E402
 from disks import MIB, SmallDisk  # noqa: E402
 from harness import check, cluster_toml, equal, tls_toml, wait_for  # noqa: E402
-from make_trees import make, make_tree  # noqa: E402
-from releases import is_since, release  # noqa: E402
+from releases import LAST_PROTOCOL, LAST_RELEASE, release  # noqa: E402
 from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded,  # noqa: E402
                              features_of_host, features_of_sample)
-from sample_files import commit_at_close, create_files, create_plain_files, create_vanishing, hold_files, pattern  # noqa: E402
+from sample_files import create_files, create_vanishing, hold_files, pattern  # noqa: E402
 from sample_locks import PassedWriter, leave_silent_session  # noqa: E402
-from samples import (API_PORT, HOME, SAMPLES, Embedded, SampleCluster, command, compare, describe, describe_plainly,  # noqa: E402
-                     describe_tree, known_fields, managed_hosts, own_home, own_network, unpack)
+from samples import (API_PORT, HOME, SAMPLES, Embedded, SampleCluster, command, compare, describe, known_fields,  # noqa: E402
+                     managed_hosts, own_home, own_network, unpack)
 from saved_copies import wait_saved  # noqa: E402
 from sites import wait_applied, writes  # noqa: E402
-from synced import SyncedHost  # noqa: E402
+from upgrading import lead  # noqa: E402
 from witnesses import wait_settled  # noqa: E402
 
-FIRST = "5a7681b"  # has -o commit=close; has no owners, no etcd API, no saved copies and no `raftctl init`
-PLAIN = (FIRST, "908e144")  # have no history, no rights, and only keys that are paths
 QUOTA = f"quota_bytes = {1 << 43}\n"
-HELD = "protocol_version_max = 1\n"  # in 5a7681b: no locks, xattrs, quotas, transactions, backups and changes of members
-PINNED = "protocol_version_max = 8\n"
+PINNED = f"protocol_version_max = {LAST_PROTOCOL - 1}\n"
 DISK_BYTES = 512 * MIB  # gives segments of 4 MiB, and a flush after 4 MiB
 
 
@@ -59,31 +54,16 @@ def write_manifest(sample, manifest):
     (SAMPLES / f"{sample}.json.xz").write_bytes(lzma.compress(text.encode()))
 
 
-def write_toml(directory, version, ids, settings=QUOTA):
+def write_toml(directory, ids, settings=QUOTA):
     """Sessions last an hour, so that the locks and open files of a sample are still there while a test looks."""
     directory.mkdir(exist_ok=True)
     text = cluster_toml("sample", {id: 7000 + id for id in ids})
     text = text.replace("\n\n[raft]", f"\n{settings}\n[raft]")
-    if version != FIRST:
-        for id in ids:
-            text = text.replace(f"port = {7000 + id}\n", f"port = {7000 + id}\napi_port = {API_PORT + id}\n")
+    for id in ids:
+        text = text.replace(f"port = {7000 + id}\n", f"port = {7000 + id}\napi_port = {API_PORT + id}\n")
     text += "\n[client]\nsession_timeout_ms = 3600000\n\n[log]\nkeep_entries = 20\n"
-    if version not in PLAIN:  # rights need TLS
-        text += tls_toml()
+    text += tls_toml()  # rights need TLS
     (directory / "cluster.toml").write_text(text)
-
-
-def lead(cluster, id):
-    """Restart leaders until node `id` leads. Protocol version 1 of 5a7681b has no `raftctl transfer`."""
-    while (leader := cluster.wait_leader()) != id:
-        cluster.kill(leader)
-        cluster.wait_leader()
-        cluster.start(leader)
-        cluster.wait_ready()
-
-
-def wait_for_version_2(cluster):
-    wait_for(lambda: {n["protocol_version"] for n in cluster.status().values()} == {2}, 10, "protocol version 2")
 
 
 def reopen(sample, *ids):
@@ -91,14 +71,8 @@ def reopen(sample, *ids):
     directory = Path(tempfile.mkdtemp(dir=HOME))
     unpack(sample, directory)
     with SampleCluster(directory) as cluster:
-        is_held = HELD in cluster.toml.read_text()
-        cluster.toml.write_text(cluster.toml.read_text().replace(HELD, ""))
         cluster.start(*ids)
         cluster.wait_ready()
-        if is_held:  # only version 2 can show the versions of files, and it needs all nodes
-            cluster.ctl("get", "logged-early")
-            cluster.start()
-            wait_for_version_2(cluster)
         return describe_sample(cluster)
 
 
@@ -107,110 +81,83 @@ def differences(tree, shown):
 
 
 def without_running_command(history):
-    """The command that holds the files in logged/ writes until the kill. Since 0.3.0, that changes its number and its time in the log."""
+    """The command that holds the files in logged/ writes until the kill. That changes its number and its time in the log."""
     running = {line["index"] for _, log in history["logs"] for line in log if line.get("job") and line.get("key") == "logged/flock"}
     return {**history, "logs": [[name, [{**line, "index": 0, "time": ""} if line["index"] in running else line for line in log]]
                                 for name, log in history["logs"]]}
 
 
-def make_backup(version, sample, backup, shown, has_history=False):
+def make_backup(sample, backup, shown, has_history=False):
     directory = HOME / f"restored-{backup.name}"
-    write_toml(directory, version, [1])
+    write_toml(directory, [1])
     shutil.copy(backup, directory / "backup")
     pack(sample, directory, "backup", "cluster.toml")
     with SampleCluster(directory, 1) as cluster:
         cluster.ctl("restore", backup, "--id", 1)
         cluster.start()
         cluster.wait_ready()
-        if version == FIRST:
-            wait_for_version_2(cluster)
         restored = describe_sample(cluster)
     equal(differences(restored["tree"], shown["tree"]), set(), "files that differ in the restored backup")
-    if version not in PLAIN:
-        if not has_history:
-            shown = {**shown, "history": {**shown["history"], "snapshots": [], "logs": [], "trees": []}}
-        for part in ("history", "rights", "keys", "sorted"):
-            equal(restored[part], shown[part], f"{part} in the restored backup")
+    if not has_history:
+        shown = {**shown, "history": {**shown["history"], "snapshots": [], "logs": [], "trees": []}}
+    for part in ("history", "rights", "keys", "sorted"):
+        equal(restored[part], shown[part], f"{part} in the restored backup")
     write_manifest(sample, {"tree": restored["tree"], **{k: v for k, v in restored.items() if v == shown.get(k)}})
 
 
 def make_cluster(version, suffix="", settings=QUOTA):
-    """Makes the samples "cluster", "backup" and "backup-with-history"."""
-    directory, held, complete = HOME / "cluster", [], settings != HELD
-    founders = [1, 2, 4] if complete else [1, 2, 3]
-    write_toml(directory, version, founders, settings)
+    """Without `suffix`, also makes the samples "backup" and "backup-with-history"."""
+    directory, held, founders = HOME / "cluster", [], [1, 2, 4]
+    write_toml(directory, founders, settings)
     SmallDisk(directory / "data", DISK_BYTES)
     cluster = SampleCluster(directory)
     cluster.ids = founders
     cluster.start()
     cluster.wait_ready()
-    if version == FIRST and complete:
-        wait_for_version_2(cluster)
-    mount = cluster.mount("sample", "acl" if complete else "")
-    if version not in PLAIN:
-        features_of_sample(cluster).prepare()
+    mount = cluster.mount("sample", "acl")
+    features_of_sample(cluster).prepare()
 
     def fill(name):
-        if not complete:
-            create_plain_files(mount / name)
-            cluster.ctl("set", f"{name}/keys/color", "blue")
-            cluster.ctl("delete", "--recursive", f"{name}/a")
-            return
         create_files(mount / name, cluster.output)
-        if version != FIRST:
-            held.append(create_vanishing(mount / name, cluster.api()))
-        else:
-            closing = cluster.mount("closing", "commit=close")
-            commit_at_close(closing / name)
-            closing.stop()
-        if version not in PLAIN:
-            features_of_sample(cluster).create(name, version, destroy=name == "flushed")
-        if is_since(version, "1.0.0"):
-            held.append(PassedWriter(mount / name / "passed", cluster.output))
+        held.append(create_vanishing(mount / name, cluster.api()))
+        features_of_sample(cluster).create(name, destroy=name == "flushed")
+        held.append(PassedWriter(mount / name / "passed", cluster.output))
+        leave_silent_session(cluster, name)
 
     fill("flushed")
-    held += hold_files(mount / "flushed", complete)
-    if is_since(version, "1.3.0"):
-        leave_silent_session(cluster, "flushed")
+    held += hold_files(mount / "flushed")
     (mount / "large").write_bytes(pattern("large", 2 * MIB + 1))
     with open(mount / "freed", "wb") as f:
         for _ in range(40 * 64):
             f.write(b"x".ljust(16384, b"\0"))
-    if complete:
-        cluster.join(3)  # receives a snapshot, because the log was cut
-        cluster.ctl("member", "add", 3, cluster.address(3))
-        wait_for(lambda: cluster.members()[3][0] == "voter", 20, "node 3 to vote")
-        cluster.joined.clear()
-        write_toml(directory, version, [1, 2, 3, 4], settings)
+    cluster.join(3)  # receives a snapshot, because the log was cut
+    cluster.ctl("member", "add", 3, cluster.address(3))
+    wait_for(lambda: cluster.members()[3][0] == "voter", 20, "node 3 to vote")
+    cluster.joined.clear()
+    write_toml(directory, [1, 2, 3, 4], settings)
     cluster.wait_agreed()
     for id in cluster.ids:  # a node flushes when it stops; what follows is only in the logs
         cluster.stop(id)
         cluster.start(id)
         cluster.wait_ready()
     lead(cluster, 1)
-    if complete:
-        cluster.ctl("member", "remove", 4)
-        cluster.kill(4)
-        cluster.ids.remove(4)
-        write_toml(directory, version, [1, 2, 3], settings)
+    cluster.ctl("member", "remove", 4)
+    cluster.kill(4)
+    cluster.ids.remove(4)
+    write_toml(directory, [1, 2, 3], settings)
     (mount / "logged-early").write_text("all three nodes have this in their log")
     (mount / "flushed/size-16385").rename(mount / "flushed/size-4097")
     cluster.wait_agreed()
     cluster.kill(3)
     fill("logged")
-    if is_since(version, "1.3.0"):
-        leave_silent_session(cluster, "logged")
     uncommitted = os.open(mount / "uncommitted", os.O_WRONLY | os.O_CREAT, 0o644)
     os.write(uncommitted, b"committed")
     freed = os.open(mount / "freed", os.O_WRONLY)
-    held += hold_files(mount / "logged", complete)
-    if is_since(version, "0.3.0"):
-        features_of_sample(cluster).make_point()
-    shown = describe_sample(cluster) if complete else {"tree": describe_tree(mount.path, describe_plainly)}
-    if complete:
-        cluster.ctl("backup", HOME / "backup")
-    if version not in PLAIN:
-        cluster.ctl("backup", HOME / "backup-with-history", "--with-history")
+    held += hold_files(mount / "logged")
+    features_of_sample(cluster).make_point()
+    shown = describe_sample(cluster)
+    cluster.ctl("backup", HOME / "backup")
+    cluster.ctl("backup", HOME / "backup-with-history", "--with-history")
     equal(cluster.wait_leader(), 1, "the leader")
 
     os.ftruncate(freed, 3)  # the nodes are killed while they free the rest
@@ -232,16 +179,14 @@ def make_cluster(version, suffix="", settings=QUOTA):
                 "without node 1": reopen(f"{version}/cluster{suffix}", 2, 3)}
     for name, changed in (("with node 1", {"/freed", "/uncommitted"}), ("without node 1", {"/freed"})):
         equal(differences(manifest[name]["tree"], shown["tree"]), changed, f"files that differ after the restart {name}")
-        for part in shown.keys() & {"history", "rights", "keys", "sorted"}:
+        for part in ("history", "rights", "keys", "sorted"):
             settled = without_running_command if part == "history" else lambda facts: facts
             equal(settled(manifest[name][part]), settled(shown[part]), f"{part} after the restart {name}")
     write_manifest(f"{version}/cluster{suffix}", manifest)
     if suffix:
         return
-    if complete:
-        make_backup(version, f"{version}/backup", HOME / "backup", shown)
-    if version not in PLAIN:
-        make_backup(version, f"{version}/backup-with-history", HOME / "backup-with-history", shown, has_history=True)
+    make_backup(f"{version}/backup", HOME / "backup", shown)
+    make_backup(f"{version}/backup-with-history", HOME / "backup-with-history", shown, has_history=True)
 
 
 def make_embedded(version):
@@ -249,17 +194,16 @@ def make_embedded(version):
     for name in ("flushed", "logged"):
         mount = store.mount()
         create_files(mount / name, store.output)
-        if version not in PLAIN:
-            features_of_embedded(store, mount).prepare()
-            features_of_embedded(store, mount).create(name, version)
+        features_of_embedded(store, mount).prepare()
+        features_of_embedded(store, mount).create(name)
         if name == "flushed":
             mount.stop()
-    shown = describe_embedded(store, mount, version not in PLAIN)
+    shown = describe_embedded(store, mount, has_history=True)
     mount.kill()
     pack(f"{version}/embedded", HOME, "data")
     unpack(f"{version}/embedded", HOME / "again")
     store = Embedded(HOME / "again")
-    compare(describe_embedded(store, store.mount(), version not in PLAIN), shown, "the embedded store after kill -9")
+    compare(describe_embedded(store, store.mount(), has_history=True), shown, "the embedded store after kill -9")
     write_manifest(f"{version}/embedded", shown)
 
 
@@ -273,7 +217,7 @@ def records_in(copy):
 
 
 def change_pages(cluster, saver, path):
-    """Changes, extends and truncates a file that the saved copy has. Since 1.2.0, the copy stores each change as a delta."""
+    """Changes, extends and truncates a file that the saved copy has. The copy stores each change as a delta."""
     path.write_bytes(pattern("paged", 40_000))
     wait_saved(cluster, saver)
     with open(path, "r+b", buffering=0) as f:
@@ -286,30 +230,26 @@ def change_pages(cluster, saver, path):
 
 
 def make_saved(version):
-    write_toml(HOME, version, [1])
+    write_toml(HOME, [1])
     cluster = SampleCluster(HOME, 1)
     cluster.start()
     cluster.wait_ready()
     writer, options = cluster.mount("writer", "acl"), f"acl,read=available,patience=0.1,saved={HOME}/saved"
-    is_plain = version in PLAIN
-    if not is_plain:
-        features_of_sample(cluster, "writer").prepare()
+    features_of_sample(cluster, "writer").prepare()
     for name in ("first", "appended"):  # the copy begins with the first directory, and gets the second as changes
         create_files(writer / name, cluster.output)
         (writer / name / "huge").unlink()  # does not fit
-        if not is_plain:
-            features_of_sample(cluster, "writer").create(name, version)
+        features_of_sample(cluster, "writer").create(name)
         if name == "first":
             saver = cluster.mount("saver", options)
         wait_saved(cluster, saver)
-    if is_since(version, "1.2.0"):
-        change_pages(cluster, saver, writer / "paged")
-    shown = describe_saved(writer, not is_plain)
+    change_pages(cluster, saver, writer / "paged")
+    shown = describe_saved(writer, has_table=True)
     saver.kill()
     writer.stop()
     cluster.stop()
     pack(f"{version}/saved", HOME, "cluster.toml", "saved", "data")
-    compare(describe_saved(cluster.mount("saver", options), not is_plain), shown, "the saved copy")
+    compare(describe_saved(cluster.mount("saver", options), has_table=True), shown, "the saved copy")
     write_manifest(f"{version}/saved", shown)
 
 
@@ -324,26 +264,21 @@ def make_init(version):
     set_clock_back()
     a.init("--cluster-name", "sample")
     b.join(a.invitation)
-    c.join(b.invitation, *(["--listen", "0.0.0.0:7003", "--advertise", c.address] if is_since(version, "1.0.0") else []))
+    c.join(b.invitation, "--listen", "0.0.0.0:7003", "--advertise", c.address)
     web.join(a.invite(), "--mount-only")
-    shown, more = {}, []
-    if is_since(version, "0.3.0"):  # before the files, because an encrypted backup does not compress
-        sample_backups.create(a, b, c)
-        more.append(sample_backups.FOLDER)
+    sample_backups.create(a, b, c)  # before the files, because an encrypted backup does not compress
     create_files(a / "files", a.ctl, acls=False)
-    if version not in PLAIN:
-        features = features_of_host(a, has_keys=False)  # this process has the true date, so gRPC would refuse the certificates
-        features.prepare()
-        a.ctl("access", "grant", "cert:web", "write", "/")
-        features.create("files", version)
-        shown = features.describe()
-        more += [f"cert-{name}" for name in CLIENTS]
+    features = features_of_host(a, has_keys=False)  # this process has the true date, so gRPC would refuse the certificates
+    features.prepare()
+    a.ctl("access", "grant", "cert:web", "write", "/")
+    features.create("files")
+    shown = features.describe()
     shown.update(describe(a.mount, a.ctl))
     commands = {host.name: host.args for host in hosts}
     for host in reversed(hosts):
         host.kill()
     del os.environ["LD_PRELOAD"]
-    pack(f"{version}/init", HOME, *(host.data.name for host in hosts), *more)
+    pack(f"{version}/init", HOME, *(host.data.name for host in hosts), sample_backups.FOLDER, *(f"cert-{name}" for name in CLIENTS))
     write_manifest(f"{version}/init", {"commands": commands, "state": shown})
 
 
@@ -416,16 +351,15 @@ def make_takeover(version):
     sample_sites.start_old_site(a, b)
     merge = sample_sites.rejoin(a, d)
     manifest = {"state": describe(d.mount, d.ctl), "merge": merge}
-    if is_since(version, "1.2.0"):
-        sample_splits.wait_states(d.ctl, {a.id: "unmerged", b.id: "unmerged"})
-        manifest["split"] = sample_splits.split_of(d.ctl)
+    sample_splits.wait_states(d.ctl, {a.id: "unmerged", b.id: "unmerged"})
+    manifest["split"] = sample_splits.split_of(d.ctl)
     for host in hosts:
         host.kill()
     pack_hosts(f"{version}/takeover", hosts, manifest)
 
 
 def make_split(version):
-    write_toml(HOME, version, [1, 2, 3])
+    write_toml(HOME, [1, 2, 3])
     cluster = SampleCluster(HOME)
     cluster.start()
     cluster.wait_ready()
@@ -436,7 +370,7 @@ def make_split(version):
 
 
 def make_sync(version, name="sync", create=sample_sync.create):
-    write_toml(HOME, version, [1])
+    write_toml(HOME, [1])
     cluster = SampleCluster(HOME, 1)
     cluster.start()
     cluster.wait_ready()
@@ -446,62 +380,11 @@ def make_sync(version, name="sync", create=sample_sync.create):
     write_manifest(f"{version}/{name}", manifest)
 
 
-def make_sync_disks(version, name, create):
-    write_toml(HOME, version, [1])
-    cluster = SampleCluster(HOME, 1)
-    cluster.start()
-    cluster.wait_ready()
-    images = create(cluster)
-    cluster.kill(1)
-    pack(f"{version}/{name}", HOME, "cluster.toml", "data", *images)
-
-
-def create_links(cluster):
-    """Returns the names of two disk images. The local directory is the top of one disk, and the directory "site" of the other."""
-    make(cluster.mount("a") / "app", {"conf": "good", "sub/deep/file": "deep", "link": "->conf"}).chmod(0o700)
-    cluster.mounts["a"].stop()
-    for name, below in (("whole", ""), ("part", "site")):
-        with SmallDisk(HOME / name, 8 * MIB) as disk:
-            top = make_tree(disk.path / below, {"displaced": "before"})
-            cluster.ctl("sync", "app", top, "--once", "--in-place", "--force")
-            (top / "local").write_text("mine")
-            check((top / "conf").is_symlink(), "the release has made no links")
-    return "whole.img", "part.img"
-
-
-def create_packed(cluster):
-    cluster.ctl("set", "app/conf", "untested")
-    with SmallDisk(HOME / "whole", 8 * MIB) as disk, SyncedHost(cluster, "h") as host:
-        make_tree(disk.path, {"conf": "mine"})
-        host.args = ["sync", "app", disk.path, "--in-place", "--force", "--exec", "echo reloading; sleep 5"]
-        host.start().wait_said("reloading")
-        children = host.children()
-        os.kill(next(p for p in children if Path(f"/proc/{p}/comm").read_text() == "sync-rescuer\n"), signal.SIGKILL)
-        host.proc.kill()
-        check((disk.path / ".raftctl-sync/original.tar.gz").exists(), "the release has packed nothing")
-        equal((disk.path / "conf").read_text(), "untested", "the file after the kill")
-        wait_for(lambda: subprocess.run(["umount", disk.path], capture_output=True).returncode == 0, 20, "the unmount")
-        disk.mounted = False
-    return ["whole.img"]
-
-
-def makers(version):
-    found = {"cluster": make_cluster, "embedded": make_embedded}
-    if version == FIRST:
-        return {**found, "cluster-protocol-1": lambda c: make_cluster(c, "-protocol-1", HELD)}
-    if is_since(version, "0.4.0"):
-        found["witness"] = make_witness
-    if is_since(version, "1.1.0"):
-        found.update(standby=make_standby, takeover=make_takeover, sync=make_sync)
-    if is_since(version, "1.2.0"):
-        found.update({"split": make_split, "sync-broken": lambda v: make_sync(v, "sync-broken", sample_sync.create_broken)})
-    if version == "1.1.0":
-        found["sync-links"] = lambda v: make_sync_disks(v, "sync-links", create_links)
-    if version == "1.2.0":
-        found["sync-packed"] = lambda v: make_sync_disks(v, "sync-packed", create_packed)
-    if version == "1.3.0":
-        found["cluster-protocol-8"] = lambda v: make_cluster(v, "-protocol-8", QUOTA + PINNED)
-    return {**found, "saved": make_saved, "init": make_init}
+MAKERS = {"cluster": make_cluster,
+          f"cluster-protocol-{LAST_PROTOCOL - 1}": lambda version: make_cluster(version, f"-protocol-{LAST_PROTOCOL - 1}", QUOTA + PINNED),
+          "embedded": make_embedded, "saved": make_saved, "init": make_init, "witness": make_witness, "standby": make_standby,
+          "takeover": make_takeover, "split": make_split, "sync": make_sync,
+          "sync-broken": lambda version: make_sync(version, "sync-broken", sample_sync.create_broken)}
 
 
 def make_inside(version, name, directory):
@@ -511,7 +394,7 @@ def make_inside(version, name, directory):
     os.umask(0o022)
     try:
         with release(version):
-            makers(version)[name](version)
+            MAKERS[name](version)
     except Exception:
         for log in harness.logs_of(HOME):
             print(f"--- {log}\n{log.read_text(errors='replace')[-1000:]}")
@@ -523,8 +406,8 @@ def make_inside(version, name, directory):
 
 def main(version, *names):
     command(harness.TREE / "scripts/build-release.sh", version)
-    for name in names or makers(version):
-        check(name in makers(version), f"{version} has only these samples: {', '.join(makers(version))}")
+    for name in names or MAKERS:
+        check(name in MAKERS, f"there are only these samples: {', '.join(MAKERS)}")
         began = time.monotonic()
         with tempfile.TemporaryDirectory(prefix="raftfs-samples-") as directory:
             # The shell stays the first process: it reaps orphans, and holds no file of a mount when it ends.
@@ -536,8 +419,8 @@ def main(version, *names):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2 or sys.argv[1] in ("-h", "--help"):
+    if sys.argv[1:2] in (["-h"], ["--help"]):
         sys.exit(__doc__)
-    if sys.argv[1] == "--inside":
+    if sys.argv[1:2] == ["--inside"]:
         make_inside(*sys.argv[2:])
-    main(*sys.argv[1:])
+    main(LAST_RELEASE, *sys.argv[1:])

@@ -50,8 +50,8 @@ COMMANDS = {
 
 # The manual, the promises to users, and files whose tests check much in little time.
 OTHERS = """
-    manual released_interfaces samples.908e144_cluster_commits samples.1_2_0_backup updown.up_and_down_twice
-    raftctl_every raftctl raftctl_config raftctl_exec raftctl_start raftctl_txn raftctl_watch typed_input
+    manual released_interfaces samples.908e144_cluster_commits samples.1_3_0_backup samples.1_3_0_cluster_protocol_8_is_refused
+    updown.up_and_down_twice raftctl_every raftctl raftctl_config raftctl_exec raftctl_start raftctl_txn raftctl_watch typed_input
     posix syscalls reading truncation processes own_changes quota old_kernels keys keys_as_files
     bad_config bad_wire api.keys_are etcdctl.urls grpc_methods deploy.a_deployment_is_one_change deploy.mistakes
     backup.the_restored_state notify.replacing_a_watched_file available.a_host_that_reboots_alone snapshot.a_restart_reads

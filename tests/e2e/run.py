@@ -280,10 +280,9 @@ def false_alarms(function, directory):
     if not re.fullmatch(r"upgrade_\w+|test_(migration|samples|versions|snapshot|backup\w*|daily_backups|recover|epochs|damaged_store|destroy|member)",
                         function.__module__):
         return []
-    current = "differ at log entry|has diverged|was rolled back(, for example| to an older state, so)|because it was rolled back"
-    of_older_releases = "differ after entry|has gone back in time"
+    alarms = "differ at log entry|has diverged|was rolled back(, for example| to an older state, so)|because it was rolled back"
     return [f"{path.name}: {line}" for path in harness.logs_of(directory) for line in path.read_text(errors="replace").splitlines()
-            if re.search(f"{current}|{of_older_releases}", line)]
+            if re.search(alarms, line)]
 
 
 def run_child(function, directory, arguments, limit):

@@ -1,4 +1,4 @@
-"""Handovers that run twice: from today's raftfs, and in upgrade_clusters.py from the raftfs of a release."""
+"""Handovers that run twice: from today's raftfs, and in upgrade_clusters.py from the raftfs of the last release."""
 
 import fcntl
 import mmap
@@ -6,9 +6,7 @@ import os
 import subprocess
 import threading
 import time
-from contextlib import ExitStack
 
-from caches import ask_node, needs_no_request
 from handovers import Call, hand_over, status_of
 from harness import LIBC, check, equal, wait_for
 from inotify_events import Watch
@@ -155,30 +153,3 @@ def facts(path):
     except FileNotFoundError:
         return None
     return st.st_ino, st.st_mode, st.st_size
-
-
-def outlast_cached_names(env, old_release):
-    """For upgrade_clusters.py: the old process lets the kernel keep names, and delays replies after they have changed."""
-    with ExitStack() as stack:
-        with old_release:
-            cluster = stack.enter_context(env.cluster(n=1))
-            here = cluster.mount("writer", "cache=off")
-            there = cluster.mount("local", "read=local")
-        rounds, stop = [], []
-
-        def use_names():
-            while not stop:
-                name = str(len(rounds))
-                for _ in range(30):
-                    facts(there / name)
-                rounds.append(needs_no_request(lambda: facts(there / name)))
-                (here / name).touch()
-                ask_node(there.path)
-                check(facts(there / name), "the kernel has an old name")
-        user = Call(use_names)
-        try:
-            wait_for(lambda: any(rounds), 15, "answers from the kernel's cache")
-            hand_over(there)
-        finally:
-            stop.append(True)
-        user.result()

@@ -20,8 +20,7 @@ def new_key(path):
 
 
 def back_up(host):
-    """Older releases print "checked" instead of "verified"."""
-    return Path(re.search(r"wrote and (?:verified|checked) (\S+)", host.ctl("backups", "now")).group(1))
+    return Path(re.search(r"wrote and verified (\S+)", host.ctl("backups", "now")).group(1))
 
 
 def create(a, b, c):

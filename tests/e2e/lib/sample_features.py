@@ -3,7 +3,7 @@ For releases since 0.3.0, this includes sample_jobs.py.
 
     features = Features(ctl, root, address, tls, client)
     features.prepare()
-    features.create("a", version)     # with the programs of the release
+    features.create("a")              # with the programs of the release
     shown = features.describe()
     ...
     features.use("a", version)        # with today's programs; changes what create() has made
@@ -95,15 +95,12 @@ class Features:
         self.ctl("group", "remove", "staff", "stranger")
         self.ctl("access", "revoke", "everyone", "/")
 
-    def create(self, name, version, destroy=False):
-        """Fill the directory `name` with what the release `version` offers. `destroy` makes all nodes flush, and delete their logs."""
+    def create(self, name, destroy=False):
+        """Fill the directory `name`. `destroy` makes all nodes flush, and delete their logs."""
         if self.client:
             self.create_rights(name)
         if self.address:
             self.create_keys(name)
-        if not is_since(version, "0.3.0"):
-            self.create_history(name, destroy)
-            return
         sample_jobs.create(self, name)
         sample_jobs.as_own_job(self.create_history, name, destroy)
         self.make_point()

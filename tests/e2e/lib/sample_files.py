@@ -119,17 +119,12 @@ def create_keys(key, ctl):
     ctl("set", f"{key}/limited/later", "counts, too")
 
 
-def create_plain_files(d):
-    """Create the directory `d`, with all that protocol version 1 of 5a7681b can store."""
+def create_files(d, ctl, acls=True):
+    """Create the directory `d` at the root of a mount, with files of every kind. `ctl` runs raftctl."""
     d.mkdir()
     create_contents(d)
     create_names(d)
     create_attributes(d)
-
-
-def create_files(d, ctl, acls=True):
-    """Create the directory `d` at the root of a mount, with files of every kind. `ctl` runs raftctl."""
-    create_plain_files(d)
     create_with_special_calls(d)
     create_xattrs(d)
     if acls:
@@ -137,32 +132,17 @@ def create_files(d, ctl, acls=True):
     create_keys(d.name, ctl)
 
 
-def hold_files(d, locks=True):
+def hold_files(d):
     """Lock files, and remove an open one. Returns the open files."""
     files = [open(d / name, "w+b", buffering=0) for name in ("flock", "shared-flock", "ranges", "unlinked")]
-    if locks:
-        fcntl.flock(files[0], fcntl.LOCK_EX)
-        fcntl.flock(files[1], fcntl.LOCK_SH)
-        fcntl.lockf(files[2], fcntl.LOCK_EX, 100, 10)
-        fcntl.lockf(files[2], fcntl.LOCK_UN, 10, 50)
+    fcntl.flock(files[0], fcntl.LOCK_EX)
+    fcntl.flock(files[1], fcntl.LOCK_SH)
+    fcntl.lockf(files[2], fcntl.LOCK_EX, 100, 10)
+    fcntl.lockf(files[2], fcntl.LOCK_UN, 10, 50)
     files[3].write(pattern("unlinked", 40_000))
     (d / "unlinked").unlink()
     files[3].write(b"written without a name")
     return files
-
-
-def commit_at_close(d):
-    """Each way in which a mount of 5a7681b with -o commit=close commits a file. `d` is from create_files()."""
-    (d / "close-small").write_text("small")
-    (d / "close-large").write_bytes(pattern("close-large", MIB + 5000))
-    for name, mode, offsets in (("close-replaced", "wb", (0, 40_000)), ("close-patched", "r+b", (5, 30_000, 90_000))):
-        (d / name).write_bytes(pattern(name, 50_000))
-        with open(d / name, mode, buffering=0) as f:
-            for offset in offsets:
-                os.pwrite(f.fileno(), b"piece at %d" % offset, offset)
-    with open(d / "close-patched", "ab", buffering=0) as f:
-        f.write(pattern("appended at close", MIB))
-        f.write(b"the end")
 
 
 def create_vanishing(d, api):

@@ -10,9 +10,11 @@ import io
 import json
 import lzma
 import os
+import re
 import socket
 import stat
 import subprocess
+from contextlib import contextmanager
 from pathlib import Path
 
 from etcd_api import Api, prefix, tls_of
@@ -56,6 +58,22 @@ def unpack(sample, directory):
     command("tar", "-x", "-f", SAMPLES / f"{sample}.tar.xz", "-C", directory)
     path = SAMPLES / f"{sample}.json.xz"
     return json.loads(lzma.decompress(path.read_bytes())) if path.exists() else None
+
+
+def remove_pin(toml):
+    """Remove protocol_version_max from a cluster file."""
+    toml.write_text(re.sub(r"(?m)^protocol_version_max = .*\n", "", toml.read_text()))
+
+
+@contextmanager
+def unchanged(paths, what):
+    """Inside the `with` block, `what` must not change, create or remove a file at or below `paths`."""
+    def contents():
+        return {str(file): file.is_file() and file.read_bytes() for path in paths for file in [path, *path.rglob("*")]}
+    before = contents()
+    yield
+    after = contents()
+    equal([file for file in {**before, **after} if before.get(file) != after.get(file)], [], f"files that {what} changed")
 
 
 # Describing
@@ -120,18 +138,18 @@ def has_xattr(path, name):
     return True
 
 
-def describe_tree(root, describe_one=describe_file, key="/"):
+def describe_tree(root, key="/"):
     """{key: facts} of `root` and of everything below it. Most files of a very large directory have only the facts of its listing."""
-    found = {key: describe_one(root)}
+    found = {key: describe_file(root)}
     if stat.S_ISDIR(found[key]["mode"]):
         entries = sorted(os.scandir(root), key=lambda entry: entry.name)
         for number, entry in enumerate(entries):
             if len(entries) >= SORTED_NAMES and number % 200 != 0 and entry.is_file(follow_symlinks=False):
                 found[os.path.join(key, entry.name)] = {"ino": entry.inode()}
             else:
-                found.update(describe_tree(root / entry.name, describe_one, os.path.join(key, entry.name)))
+                found.update(describe_tree(root / entry.name, os.path.join(key, entry.name)))
     if key == "/" and (root / ".raftfs-sync").exists():  # only mounts up to 1.1.0 list it
-        found.update(describe_tree(root / ".raftfs-sync", describe_one, "/.raftfs-sync"))
+        found.update(describe_tree(root / ".raftfs-sync", "/.raftfs-sync"))
     return found
 
 

@@ -1,6 +1,6 @@
 """The shipped units under real systemd, which itself reads the mount. Not part of `make test`:
 
-    scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0 1.2.0
+    scripts/build-release.sh 1.3.0
     /usr/bin/python3 tests/e2e/run.py -v booted_services.py
 
 Each test boots a container with this machine's /usr. That needs root and the package systemd-container.
@@ -13,6 +13,7 @@ import os
 import harness
 from booted_machine import UNIT, booted
 from harness import check, equal, limit
+from releases import LAST_RELEASE
 
 ROUNDS = int(os.environ.get("ROUNDS") or 100)
 
@@ -50,8 +51,8 @@ def test_restarts_kills_and_freezes_leave_systemd_and_the_mount_answering(env):
         check(interims > 0, "systemd has never waited for the mount, so this test shows nothing")
 
 
-def upgrade_with(env, version, way):
-    with booted(env, version) as (cluster, machine):
+def upgrade_with(env, way):
+    with booted(env, LAST_RELEASE) as (cluster, machine):
         machine.start_users()
         machine.install()
         machine.must("systemctl daemon-reload")
@@ -61,40 +62,11 @@ def upgrade_with(env, version, way):
             equal(machine.must(f"systemctl show -P NFileDescriptorStore {UNIT}"), "0", "descriptors that systemd keeps")
 
 
-def upgrade_in_each_way(env, version):
+@limit(180)
+def test_the_service_continues_a_mount_of_the_last_release(env):
     for n, way in enumerate([f"systemctl reload {UNIT}", f"systemctl restart {UNIT}", "kill -KILL $pid"]):
         (env.dir / str(n)).mkdir()
-        upgrade_with(harness.Env(env.dir / str(n)), version, way)
-
-
-@limit(180)
-def test_the_service_continues_a_mount_of_release_0_2_0(env):
-    upgrade_in_each_way(env, "0.2.0")
-
-
-@limit(180)
-def test_the_service_continues_a_mount_of_release_0_3_0(env):
-    upgrade_in_each_way(env, "0.3.0")
-
-
-@limit(180)
-def test_the_service_continues_a_mount_of_release_0_4_0(env):
-    upgrade_in_each_way(env, "0.4.0")
-
-
-@limit(180)
-def test_the_service_continues_a_mount_of_release_1_0_0(env):
-    upgrade_in_each_way(env, "1.0.0")
-
-
-@limit(180)
-def test_the_service_continues_a_mount_of_release_1_1_0(env):
-    upgrade_in_each_way(env, "1.1.0")
-
-
-@limit(180)
-def test_the_service_continues_a_mount_of_release_1_2_0(env):
-    upgrade_in_each_way(env, "1.2.0")
+        upgrade_with(harness.Env(env.dir / str(n)), way)
 
 
 def prepare_for_init(machine):

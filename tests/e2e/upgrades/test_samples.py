@@ -1,33 +1,65 @@
-"""Today's programs open the stored samples of each release (tests/samples/), and show what that release showed."""
+"""Today's programs open the stored samples of each release (tests/samples/), and show what that release showed.
+
+Each cluster also takes writes while one of its nodes has not started, and an empty node that joins then reaches the same digest.
+The table TESTS at the end gives each sample its tests."""
 
 import json
 import os
+import re
 from contextlib import contextmanager
 
 import sample_backups
+import sample_disks
 import sample_sites
 import sample_splits
 import sample_sync
-from harness import check, equal, errno_of, limit, wait_for
-from releases import is_since
+from harness import check, equal, errno_of, limit, program, run, text_of, wait_for
+from managed import ManagedHost
+from releases import LAST_PROTOCOL, RELEASES, is_since, protocol_of_today
 from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded, features_of_host,
                              features_of_sample)
 from sample_files import pattern
-from samples import HOME, Embedded, SampleCluster, compare, describe, managed_hosts, own_home, own_network, unpack
+from samples import (HOME, SAMPLES, Embedded, SampleCluster, compare, describe, managed_hosts, own_home, own_network, remove_pin, unchanged,
+                     unpack)
 from saved_copies import is_stale, wait_normal, wait_saved
 from sites import standbys_of, status_of, voters_of, wait_applied
 from witnesses import files_with, wait_settled
 
+EMPTY = 5  # the id of the node that joins; no sample has used it
+
 
 def check_offline(ctl, *paths):
     """`raftctl check` passes, and changes nothing."""
-    def files():
-        return {file: file.read_bytes() for path in paths for file in [path, *path.rglob("*")] if file.is_file()}
-    before = files()
-    for path in paths:
-        ctl("check", path)
-    after = files()
-    equal([str(file) for file in {**before, **after} if before.get(file) != after.get(file)], [], "files that raftctl check changed")
+    with unchanged(paths, "raftctl check"):
+        for path in paths:
+            ctl("check", path)
+
+
+def join_empty_node(cluster):
+    """An empty node joins a cluster that was set up by hand, and reaches the digest of the running nodes."""
+    cluster.join(EMPTY)
+    cluster.ctl("member", "add", EMPTY, cluster.address(EMPTY), "--learner")
+    cluster.ctl("set", "after-the-join", "written")
+    nodes = cluster.wait_agreed(30)
+    check(nodes[EMPTY]["protocol_version"] >= LAST_PROTOCOL, f"the cluster still uses protocol version {nodes[EMPTY]['protocol_version']}")
+
+
+def join_empty_host(inviter, *others):
+    """An empty host joins, and reaches the digest of these hosts. Returns it."""
+    empty = ManagedHost(HOME, "empty", None)
+    empty.launch("join", *inviter.invite("--role", "standby")).wait_said("this host is a standby")
+    inviter.ctl("set", "after-the-join", "written")
+    wait_same_digest(inviter, *others, empty)
+    return empty
+
+
+def wait_same_digest(*hosts):
+    def digests():
+        nodes = json.JSONDecoder().raw_decode(hosts[0].ctl("status", "--json", code=None))[0]["nodes"]
+        nodes = [node for node in nodes if node["id"] in [host.id for host in hosts] and node["reachable"]]
+        return len(nodes) == len(hosts) and len({node["applied"] for node in nodes}) == 1 and [node["digest"] for node in nodes]
+    found = wait_for(digests, 30, "the nodes to have applied the same entries")
+    equal(found, found[:1] * len(hosts), "digests")
 
 
 def change_files(root, manifest):
@@ -58,9 +90,22 @@ def release_of(sample):
     return sample.split("/")[0]
 
 
-def use_features(features, sample, manifest, *names):
+def check_history_is_off(ctl):
+    """The history of a new cluster is on, but 0.1.0 had none, and an upgrade must not begin to keep its users' old files."""
+    equal(json.JSONDecoder().raw_decode(ctl("history", "--json"))[0]["mode"], "off", "the history after the upgrade")
+    ctl("set", "kept", "1")
+    ctl("history", "on")
+    ctl("snapshot", "create", "first")
+    ctl("delete", "kept")
+    equal(ctl("get", "kept", "--at", "first"), "1", "a removed key in a snapshot")
+
+
+def use_features(ctl, features, sample, manifest, *names):
     """Undo old changes, meet old rules, and change old keys. Only the samples since 0.2.0 have these."""
-    for name in names if "history" in manifest else ():
+    if not is_since(release_of(sample), "0.2.0"):
+        check_history_is_off(ctl)
+        return
+    for name in names:
         features().use(name, release_of(sample), has_history=bool(manifest["history"]["snapshots"]))
 
 
@@ -68,17 +113,19 @@ def open_cluster(env, sample, variant):
     """Only node 1 has the last entry, and node 3 is far behind. So the first two nodes decide whether that entry counts."""
     own_network()
     manifest = unpack(sample, env.dir)[variant]
+    remove_pin(env.dir / "cluster.toml")
     with SampleCluster(env.dir) as cluster:
         check_offline(cluster.ctl, *map(cluster.data, cluster.ids))
         cluster.start(1 if variant == "with node 1" else 2, 3)
         cluster.wait_ready()
         compare(describe_sample(cluster), manifest, "two nodes")
-        cluster.start()
-        cluster.wait_ready()
-        cluster.wait_agreed()
         equal({id: kind for id, (kind, _) in cluster.members().items()}, dict.fromkeys((1, 2, 3), "voter"), "members")
         change_files(cluster.mounts["sample"].path, manifest)
-        use_features(lambda: features_of_sample(cluster), sample, manifest, "flushed", "logged")
+        use_features(cluster.output, lambda: features_of_sample(cluster), sample, manifest, "flushed", "logged")
+        join_empty_node(cluster)
+        cluster.start()
+        cluster.wait_ready()
+        wait_for(lambda: {n["protocol_version"] for n in cluster.status().values()} == {protocol_of_today()}, 15, "the newest protocol")
         changed = describe_sample(cluster)
         cluster.wait_agreed()
         cluster.mounts.pop("sample").stop()
@@ -89,6 +136,17 @@ def open_cluster(env, sample, variant):
         cluster.wait_ready()
         compare(describe_sample(cluster), changed, "after the next kill -9")
         cluster.wait_agreed()
+
+
+def refuse_pin(env, sample):
+    own_network()
+    unpack(sample, env.dir)
+    pin = f"protocol_version_max = {sample.rsplit('-', 1)[1]}"
+    toml = env.dir / "cluster.toml"
+    with unchanged([env.dir / "data"], "a refused raftd"):
+        for id in (1, 2, 3):
+            done = run([program("raftd"), "--cluster", toml, "--id", id], env.dir)
+            check(done.returncode == 2 and pin in text_of(done), f"raftd {id} exited with {done.returncode}: {text_of(done)}")
 
 
 def open_backup(env, sample):
@@ -102,8 +160,23 @@ def open_backup(env, sample):
         cluster.wait_ready()
         compare(describe_sample(cluster), manifest, "the restored backup")
         change_files(cluster.mounts["sample"].path, manifest)
-        use_features(lambda: features_of_sample(cluster), sample, manifest, "flushed", "logged")
+        use_features(cluster.output, lambda: features_of_sample(cluster), sample, manifest, "flushed", "logged")
+        join_empty_node(cluster)
     cluster.ctl("check", cluster.data(1))
+
+
+def lead_on_new_node(env, sample):
+    """A node that has never run 0.1.0 leaves the history off too."""
+    own_network()
+    unpack(sample, env.dir)
+    with SampleCluster(env.dir, 1) as cluster:
+        cluster.ctl("restore", env.dir / "backup", "--id", 1)
+        cluster.start()
+        cluster.join(EMPTY)
+        cluster.ctl("member", "add", EMPTY, cluster.address(EMPTY))
+        wait_for(lambda: cluster.members()[EMPTY][0] == "voter", 20, "the new node to vote")
+        cluster.ctl("transfer", EMPTY)
+        check_history_is_off(cluster.output)
 
 
 def open_embedded(env, sample):
@@ -113,13 +186,20 @@ def open_embedded(env, sample):
     mount = store.mount()
     compare(describe_embedded(store, mount, "history" in manifest), manifest, "the embedded store")
     change_files(mount.path, manifest)
-    use_features(lambda: features_of_embedded(store, mount), sample, manifest, "flushed", "logged")
+    use_features(store.output, lambda: features_of_embedded(store, mount), sample, manifest, "flushed", "logged")
     changed = describe_embedded(store, mount, "history" in manifest)
     mount.kill()
     store.output("check", store.node_data)
     mount.start()
     compare(describe_embedded(store, mount, "history" in manifest), changed, "after the next kill -9")
     mount.stop()
+    name = json.loads(store.output("check", "--json", store.node_data))["cluster"]
+    with env.cluster(1, name=name, start=False) as cluster:  # no node can join an embedded one, so raftd takes over its data
+        cluster.data(1).parent.mkdir()
+        store.node_data.rename(cluster.data(1))
+        cluster.start()
+        cluster.wait_ready()
+        join_empty_node(cluster)
 
 
 def open_saved(env, sample):
@@ -132,13 +212,32 @@ def open_saved(env, sample):
         cluster.start()
         wait_normal(mount)
         change_files(mount.path, manifest)
-        use_features(lambda: features_of_sample(cluster, "saver"), sample, manifest, "first", "appended")
+        if not is_since(release_of(sample), "0.2.0"):
+            check_history_is_off(cluster.output)
+        join_empty_node(cluster)
         changed = describe_saved(mount, "table" in manifest)
         wait_saved(cluster, mount)
         mount.stop()
         cluster.stop()
         mount.start()
         compare(describe_saved(mount, "table" in manifest), changed, "the saved copy after changes")
+
+
+def start_hosts(*hosts):
+    for host in hosts:
+        host.launch()
+    for host in hosts:
+        host.wait_said("is mounted at")
+        host.wait_said("renewed the certificate")
+
+
+def wait_current(host):
+    wait_for(lambda: errno_of(os.getxattr, host.mount, "user.raft.stale") == "ENODATA", 30, f"host {host.name} to reach the nodes")
+
+
+def compare_mount(host, state):
+    wait_current(host)
+    compare(describe(host.mount, host.ctl), state, f"the mount of host {host.name}")
 
 
 def open_hosts(env, sample):
@@ -152,12 +251,9 @@ def open_hosts(env, sample):
         host.args = manifest["commands"][host.name]
     for host in (a, b, c):
         check_offline(host.ctl, host.data / "nodes" / str(host.id))
-        host.launch()
-    web.launch()
-    for host in hosts:
-        host.wait_said("is mounted at")
-        host.wait_said("renewed the certificate")
-        wait_for(lambda: errno_of(os.getxattr, host.mount, "user.raft.stale") == "ENODATA", 30, f"host {host.name} to reach the nodes")
+    start_hosts(a, b, web)
+    for host in (a, b, web):
+        wait_current(host)
     features, shown = features_of_host(a, has_keys=False), {}
     if "rights" in manifest["state"]:
         for name in CLIENTS:
@@ -167,32 +263,46 @@ def open_hosts(env, sample):
         compare({**describe(host.mount, a.ctl), **shown}, manifest["state"], f"the mount of host {host.name}")
     equal(a.members(), dict.fromkeys((1, 2, 3), "voter"), "members")
     change_files(web.mount, manifest["state"])
-    use_features(lambda: features, sample, manifest["state"], "files")
+    use_features(a.ctl, lambda: features, sample, manifest["state"], "files")
+    empty = join_empty_host(a, b)
+    start_hosts(c)
+    wait_current(c)
     if is_since(release_of(sample), "0.3.0"):
         sample_backups.use(a, b, c)
-
-    def digests():
-        nodes = json.loads(b.ctl("status", "--json"))["nodes"]
-        return len({n["applied"] for n in nodes}) == 1 and [n["digest"] for n in nodes]
-    found = wait_for(digests, 15, "all nodes to have applied the same entries")
-    equal(found, found[:1] * 3, "digests")
-    for host in reversed(hosts):
+    wait_same_digest(b, a, c, empty)
+    for host in (empty, *reversed(hosts)):
         host.kill()
     for host in (a, b, c):
         host.ctl("check", host.data / "nodes" / str(host.id))
 
 
-def open_witness(env, sample):
+def unpack_witness(env, sample):
     """Server a has committed the last changes with the witness alone. All certificates have expired."""
     own_network()
     own_home(env.dir)
     manifest = unpack(sample, env.dir)
-    a, b, w = hosts = managed_hosts(("a", "b", "w"))
+    a, b, _ = hosts = managed_hosts(("a", "b", "w"))
     for host in hosts:
         host.args = manifest["commands"][host.name]
         check_offline(host.ctl, host.data / "nodes" / str(host.id))
     a.mount.mkdir()
     b.mount.mkdir()
+    return manifest, hosts
+
+
+def open_witness_with_one_server(env, sample):
+    manifest, (a, _, w) = unpack_witness(env, sample)
+    w.launch()
+    start_hosts(a)
+    compare_mount(a, manifest["state"])
+    change_files(a.mount, manifest["state"])
+    for host in (join_empty_host(a), a, w):
+        host.kill()
+
+
+def open_witness(env, sample):
+    manifest, hosts = unpack_witness(env, sample)
+    a, b, w = hosts
     for host in (b, w):
         host.launch().wait_said("renewed the certificate")
 
@@ -207,8 +317,7 @@ def open_witness(env, sample):
     equal(a.members(), {a.id: "voter", b.id: "voter", w.id: "witness"}, "members")
     b.wait_said("is mounted at")
     for host in (a, b):
-        wait_for(lambda: errno_of(os.getxattr, host.mount, "user.raft.stale") == "ENODATA", 30, f"host {host.name} to reach the nodes")
-        compare(describe(host.mount, host.ctl), manifest["state"], f"the mount of host {host.name}")
+        compare_mount(host, manifest["state"])
     sample_backups.use_write_once(a)
     wait_settled(a.ctl)
     a.kill()
@@ -239,19 +348,6 @@ def two_sites(env, sample):
             host.ctl("check", host.data / "nodes" / str(host.id))
 
 
-def start_hosts(*hosts):
-    for host in hosts:
-        host.launch()
-    for host in hosts:
-        host.wait_said("is mounted at")
-        host.wait_said("renewed the certificate")
-
-
-def compare_mount(host, state):
-    wait_for(lambda: errno_of(os.getxattr, host.mount, "user.raft.stale") == "ENODATA", 30, f"host {host.name} to reach the nodes")
-    compare(describe(host.mount, host.ctl), state, f"the mount of host {host.name}")
-
-
 def switch_to_standby(env, sample):
     with two_sites(env, sample) as (manifest, a, b, d):
         start_hosts(a, b, d)
@@ -274,6 +370,7 @@ def take_over_on_standby(env, sample):
         compare_mount(d, manifest["on the standby"])
         # New files must not get the numbers of the lost ones either.
         change_files(d.mount, {**manifest["on the standby"], "tree": manifest["state"]["tree"]})
+        join_empty_host(d).kill()
 
 
 def merge_saved_changes(env, sample):
@@ -287,6 +384,7 @@ def merge_saved_changes(env, sample):
         d.ctl("switchover", "a")
         equal(voters_of(a), [a.id], "the voters after the switch back")
         change_files(a.mount, manifest["state"])
+        join_empty_host(a, d).kill()
 
 
 def rejoin_and_merge(env, sample):
@@ -316,6 +414,8 @@ def close_split_of_recovery(env, sample):
     with SampleCluster(env.dir) as cluster:
         check_offline(cluster.ctl, *map(cluster.data, cluster.ids))
         sample_splits.use(cluster, manifest)
+        cluster.stop(3)  # it is no member
+        join_empty_node(cluster)
 
 
 def open_sync(env, sample, use):
@@ -325,368 +425,55 @@ def open_sync(env, sample, use):
     with SampleCluster(HOME, 1) as cluster:
         check_offline(cluster.ctl, cluster.data(1))
         use(cluster, manifest)
-
-
-@limit(90)
-def test_5a7681b_cluster_commits_its_last_entry(env):
-    open_cluster(env, "5a7681b/cluster", "with node 1")
-
-
-@limit(90)
-def test_5a7681b_cluster_drops_its_last_entry(env):
-    open_cluster(env, "5a7681b/cluster", "without node 1")
-
-
-@limit(90)
-def test_5a7681b_cluster_held_at_protocol_1(env):
-    open_cluster(env, "5a7681b/cluster-protocol-1", "with node 1")
-
-
-@limit(60)
-def test_5a7681b_backup(env):
-    open_backup(env, "5a7681b/backup")
-
-
-@limit(60)
-def test_5a7681b_embedded_store(env):
-    open_embedded(env, "5a7681b/embedded")
-
-
-@limit(90)
-def test_908e144_cluster_commits_its_last_entry(env):
-    open_cluster(env, "908e144/cluster", "with node 1")
-
-
-@limit(90)
-def test_908e144_cluster_drops_its_last_entry(env):
-    open_cluster(env, "908e144/cluster", "without node 1")
-
-
-@limit(60)
-def test_908e144_backup(env):
-    open_backup(env, "908e144/backup")
-
-
-@limit(60)
-def test_908e144_embedded_store(env):
-    open_embedded(env, "908e144/embedded")
-
-
-@limit(60)
-def test_908e144_saved_copy(env):
-    open_saved(env, "908e144/saved")
-
-
-@limit(120)
-def test_908e144_hosts_of_raftctl_init(env):
-    open_hosts(env, "908e144/init")
-
-
-@limit(240)
-def test_0_2_0_cluster_commits_its_last_entry(env):
-    open_cluster(env, "0.2.0/cluster", "with node 1")
-
-
-@limit(240)
-def test_0_2_0_cluster_drops_its_last_entry(env):
-    open_cluster(env, "0.2.0/cluster", "without node 1")
-
-
-@limit(60)
-def test_0_2_0_backup(env):
-    open_backup(env, "0.2.0/backup")
-
-
-@limit(120)
-def test_0_2_0_backup_with_history(env):
-    open_backup(env, "0.2.0/backup-with-history")
-
-
-@limit(120)
-def test_0_2_0_embedded_store(env):
-    open_embedded(env, "0.2.0/embedded")
-
-
-@limit(60)
-def test_0_2_0_saved_copy(env):
-    open_saved(env, "0.2.0/saved")
-
-
-@limit(120)
-def test_0_2_0_hosts_of_raftctl_init(env):
-    open_hosts(env, "0.2.0/init")
-
-
-@limit(240)
-def test_0_3_0_cluster_commits_its_last_entry(env):
-    open_cluster(env, "0.3.0/cluster", "with node 1")
-
-
-@limit(240)
-def test_0_3_0_cluster_drops_its_last_entry(env):
-    open_cluster(env, "0.3.0/cluster", "without node 1")
-
-
-@limit(60)
-def test_0_3_0_backup(env):
-    open_backup(env, "0.3.0/backup")
-
-
-@limit(120)
-def test_0_3_0_backup_with_history(env):
-    open_backup(env, "0.3.0/backup-with-history")
-
-
-@limit(120)
-def test_0_3_0_embedded_store(env):
-    open_embedded(env, "0.3.0/embedded")
-
-
-@limit(60)
-def test_0_3_0_saved_copy(env):
-    open_saved(env, "0.3.0/saved")
-
-
-@limit(120)
-def test_0_3_0_hosts_of_raftctl_init(env):
-    open_hosts(env, "0.3.0/init")
-
-
-@limit(240)
-def test_0_4_0_cluster_commits_its_last_entry(env):
-    open_cluster(env, "0.4.0/cluster", "with node 1")
-
-
-@limit(240)
-def test_0_4_0_cluster_drops_its_last_entry(env):
-    open_cluster(env, "0.4.0/cluster", "without node 1")
-
-
-@limit(60)
-def test_0_4_0_backup(env):
-    open_backup(env, "0.4.0/backup")
-
-
-@limit(120)
-def test_0_4_0_backup_with_history(env):
-    open_backup(env, "0.4.0/backup-with-history")
-
-
-@limit(120)
-def test_0_4_0_embedded_store(env):
-    open_embedded(env, "0.4.0/embedded")
-
-
-@limit(60)
-def test_0_4_0_saved_copy(env):
-    open_saved(env, "0.4.0/saved")
-
-
-@limit(120)
-def test_0_4_0_hosts_of_raftctl_init(env):
-    open_hosts(env, "0.4.0/init")
-
-
-@limit(180)
-def test_0_4_0_two_servers_and_a_witness(env):
-    open_witness(env, "0.4.0/witness")
-
-
-@limit(240)
-def test_1_0_0_cluster_commits_its_last_entry(env):
-    open_cluster(env, "1.0.0/cluster", "with node 1")
-
-
-@limit(240)
-def test_1_0_0_cluster_drops_its_last_entry(env):
-    open_cluster(env, "1.0.0/cluster", "without node 1")
-
-
-@limit(60)
-def test_1_0_0_backup(env):
-    open_backup(env, "1.0.0/backup")
-
-
-@limit(120)
-def test_1_0_0_backup_with_history(env):
-    open_backup(env, "1.0.0/backup-with-history")
-
-
-@limit(120)
-def test_1_0_0_embedded_store(env):
-    open_embedded(env, "1.0.0/embedded")
-
-
-@limit(60)
-def test_1_0_0_saved_copy(env):
-    open_saved(env, "1.0.0/saved")
-
-
-@limit(120)
-def test_1_0_0_hosts_of_raftctl_init(env):
-    open_hosts(env, "1.0.0/init")
-
-
-@limit(180)
-def test_1_0_0_two_servers_and_a_witness(env):
-    open_witness(env, "1.0.0/witness")
-
-
-@limit(240)
-def test_1_1_0_cluster_commits_its_last_entry(env):
-    open_cluster(env, "1.1.0/cluster", "with node 1")
-
-
-@limit(240)
-def test_1_1_0_cluster_drops_its_last_entry(env):
-    open_cluster(env, "1.1.0/cluster", "without node 1")
-
-
-@limit(60)
-def test_1_1_0_backup(env):
-    open_backup(env, "1.1.0/backup")
-
-
-@limit(120)
-def test_1_1_0_backup_with_history(env):
-    open_backup(env, "1.1.0/backup-with-history")
-
-
-@limit(120)
-def test_1_1_0_embedded_store(env):
-    open_embedded(env, "1.1.0/embedded")
-
-
-@limit(60)
-def test_1_1_0_saved_copy(env):
-    open_saved(env, "1.1.0/saved")
-
-
-@limit(120)
-def test_1_1_0_hosts_of_raftctl_init(env):
-    open_hosts(env, "1.1.0/init")
-
-
-@limit(180)
-def test_1_1_0_two_servers_and_a_witness(env):
-    open_witness(env, "1.1.0/witness")
-
-
-@limit(120)
-def test_1_1_0_standby_catches_up_and_leads_after_a_switchover(env):
-    switch_to_standby(env, "1.1.0/standby")
-
-
-@limit(120)
-def test_1_1_0_standby_takes_over(env):
-    take_over_on_standby(env, "1.1.0/standby")
-
-
-@limit(120)
-def test_1_1_0_takeover_has_saved_changes_that_are_merged(env):
-    merge_saved_changes(env, "1.1.0/takeover")
-
-
-@limit(120)
-def test_1_1_0_takeover_has_left_out_a_host_that_rejoins(env):
-    rejoin_and_merge(env, "1.1.0/takeover")
-
-
-@limit(120)
-def test_1_1_0_sync_continues_without_a_reload_and_keeps_a_version_rejected(env):
-    open_sync(env, "1.1.0/sync", sample_sync.use)
-
-
-@limit(120)
-def test_1_1_0_sync_rolls_back_in_both_kinds_of_directories(env):
-    open_sync(env, "1.1.0/sync", sample_sync.roll_back)
-
-
-@limit(240)
-def test_1_2_0_cluster_commits_its_last_entry(env):
-    open_cluster(env, "1.2.0/cluster", "with node 1")
-
-
-@limit(240)
-def test_1_2_0_cluster_drops_its_last_entry(env):
-    open_cluster(env, "1.2.0/cluster", "without node 1")
-
-
-@limit(60)
-def test_1_2_0_backup(env):
-    open_backup(env, "1.2.0/backup")
-
-
-@limit(120)
-def test_1_2_0_backup_with_history(env):
-    open_backup(env, "1.2.0/backup-with-history")
-
-
-@limit(120)
-def test_1_2_0_embedded_store(env):
-    open_embedded(env, "1.2.0/embedded")
-
-
-@limit(60)
-def test_1_2_0_saved_copy(env):
-    open_saved(env, "1.2.0/saved")
-
-
-@limit(120)
-def test_1_2_0_hosts_of_raftctl_init(env):
-    open_hosts(env, "1.2.0/init")
-
-
-@limit(180)
-def test_1_2_0_two_servers_and_a_witness(env):
-    open_witness(env, "1.2.0/witness")
-
-
-@limit(120)
-def test_1_2_0_standby_catches_up_and_leads_after_a_switchover(env):
-    switch_to_standby(env, "1.2.0/standby")
-
-
-@limit(120)
-def test_1_2_0_standby_takes_over(env):
-    take_over_on_standby(env, "1.2.0/standby")
-
-
-@limit(120)
-def test_1_2_0_takeover_has_saved_changes_that_are_merged(env):
-    merge_saved_changes(env, "1.2.0/takeover")
-
-
-@limit(120)
-def test_1_2_0_takeover_has_left_out_a_host_that_rejoins(env):
-    rejoin_and_merge(env, "1.2.0/takeover")
-
-
-@limit(120)
-def test_1_2_0_sync_continues_without_a_reload_and_keeps_a_version_rejected(env):
-    open_sync(env, "1.2.0/sync", sample_sync.use)
-
-
-@limit(120)
-def test_1_2_0_sync_rolls_back_in_both_kinds_of_directories(env):
-    open_sync(env, "1.2.0/sync", sample_sync.roll_back)
-
-
-@limit(60)
-def test_1_2_0_sync_restores_all_files_from_its_state_without_the_cluster(env):
-    open_sync(env, "1.2.0/sync", sample_sync.repair)
-
-
-@limit(120)
-def test_1_2_0_sync_keeps_the_slot_of_a_broken_host(env):
-    open_sync(env, "1.2.0/sync-broken", sample_sync.heal_broken)
-
-
-@limit(120)
-def test_1_2_0_split_of_a_takeover_is_open_until_the_changes_are_merged(env):
-    close_split_of_takeover(env, "1.2.0/takeover")
-
-
-@limit(120)
-def test_1_2_0_split_of_a_recovery_is_open_until_each_node_is_accounted_for(env):
-    close_split_of_recovery(env, "1.2.0/split")
+        cluster.start()
+        cluster.wait_ready()
+        join_empty_node(cluster)
+
+
+# For each kind of sample, its tests: the end of the name, the time limit, the function, and its further arguments.
+PINNED_TESTS = [("is_refused_with_its_pin", 30, refuse_pin), ("opens_without_its_pin", 240, open_cluster, "with node 1")]
+TESTS = {
+    "cluster": [("commits_its_last_entry", 240, open_cluster, "with node 1"),
+                ("drops_its_last_entry", 240, open_cluster, "without node 1")],
+    "cluster-protocol-1": PINNED_TESTS,
+    "cluster-protocol-8": PINNED_TESTS,
+    "backup": [("is_restored", 60, open_backup)],
+    "backup-with-history": [("is_restored", 120, open_backup)],
+    "embedded": [("store", 120, open_embedded)],
+    "saved": [("copy", 60, open_saved)],
+    "init": [("hosts", 120, open_hosts)],
+    "witness": [("and_two_servers", 180, open_witness), ("and_one_server", 120, open_witness_with_one_server)],
+    "standby": [("catches_up_and_leads_after_a_switchover", 120, switch_to_standby), ("takes_over", 120, take_over_on_standby)],
+    "takeover": [("has_saved_changes_that_are_merged", 120, merge_saved_changes),
+                 ("has_left_out_a_host_that_rejoins", 120, rejoin_and_merge)],
+    "split": [("is_open_until_each_node_is_accounted_for", 120, close_split_of_recovery)],
+    "sync": [("continues_without_a_reload_and_keeps_a_version_rejected", 120, open_sync, sample_sync.use),
+             ("rolls_back_in_both_kinds_of_directories", 120, open_sync, sample_sync.roll_back)],
+    "sync-broken": [("keeps_the_slot_of_its_host", 120, open_sync, sample_sync.heal_broken)],
+    "sync-links": [("are_converted_while_the_service_reads", 60, open_sync, sample_disks.convert_links),
+                   ("survive_a_crash_at_each_step_of_the_conversion", 600, open_sync, sample_disks.crash_at_each_step)],
+    "sync-packed": [("files_come_back_after_a_power_cut", 60, open_sync, sample_disks.restore_packed)],
+}
+TESTS_SINCE_1_2 = {
+    "takeover": [("leaves_a_split_open_until_the_changes_are_merged", 120, close_split_of_takeover)],
+    "sync": [("restores_all_files_from_its_state_without_the_cluster", 60, open_sync, sample_sync.repair)],
+}
+
+
+def add_test(sample, ending, seconds, function, *args):
+    """Defines a test such as test_1_3_0_backup_is_restored."""
+    globals()[re.sub(r"\W", "_", f"test_{sample}_{ending}")] = limit(seconds)(lambda env: function(env, sample, *args))
+
+
+def add_all_tests():
+    for release in RELEASES:
+        kinds = sorted(path.name.removesuffix(".tar.xz") for path in (SAMPLES / release).glob("*.tar.xz"))
+        check("cluster" in kinds, f"{release} has no samples: see tests/samples/README.md")
+        for kind in kinds:
+            later = TESTS_SINCE_1_2.get(kind, []) if is_since(release, "1.2.0") else []
+            for test in TESTS[kind] + later:
+                add_test(f"{release}/{kind}", *test)
+    add_test("908e144/backup", "keeps_the_history_off_on_a_new_leader", 60, lead_on_new_node)
+
+
+add_all_tests()
