@@ -141,12 +141,13 @@ def open_cluster(env, sample, variant):
 def refuse_pin(env, sample):
     own_network()
     unpack(sample, env.dir)
-    pin = f"protocol_version_max = {sample.rsplit('-', 1)[1]}"
+    cause = rf"cluster.protocol_version_max: .* protocol version {sample.rsplit('-', 1)[1]}\. Remove"
     toml = env.dir / "cluster.toml"
     with unchanged([env.dir / "data"], "a refused raftd"):
         for id in (1, 2, 3):
             done = run([program("raftd"), "--cluster", toml, "--id", id], env.dir)
-            check(done.returncode == 2 and pin in text_of(done), f"raftd {id} exited with {done.returncode}: {text_of(done)}")
+            said = text_of(done)
+            check(done.returncode == 2 and re.search(cause, said), f"raftd {id} exited with {done.returncode}: {said}")
 
 
 def open_backup(env, sample):

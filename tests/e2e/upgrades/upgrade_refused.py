@@ -12,8 +12,8 @@ from upgrading import TODAY, installed_on, nodes_of, pin, protocols, running_pro
 from witnesses import wait_settled
 
 TOO_OLD = LAST_PROTOCOL - 1
-NAMES_PIN = f"protocol_version_max = {TOO_OLD}"
-NAMES_VERSION = rf"protocol version {TOO_OLD}\b|supports (only )?(\d+ to )?{TOO_OLD}\b"
+NAMES_PIN = rf"cluster.protocol_version_max: .* protocol version {TOO_OLD}\. Remove"
+NAMES_VERSION = rf"(?=.*protocol_version_max)(?=.*raftfs {LAST_RELEASE}).*protocol versions? (1 to )?{TOO_OLD}\b"
 
 
 def old_cluster(env, *pinned):
@@ -88,7 +88,9 @@ def test_a_node_that_was_left_behind_learns_why_it_is_refused(env):
         for id in cluster.ids:
             cluster.log(id).write_text("")
         cluster.start(1, 2)
-        cluster.ctl("set", "color", "green")
+        cluster.wait_leader([1, 2], 20)
+        for number in range(20):  # some of these clients ask the old node first
+            cluster.ctl("set", "number", number)
         wait_for(lambda: re.search(NAMES_VERSION, cluster.nodes[1].said() + cluster.nodes[2].said()), 20, "a new node to log the refusal")
         wait_for(lambda: "protocol version" in cluster.nodes[3].said(), 20, "the old node to log the refusal")
         cluster.stop(3)
