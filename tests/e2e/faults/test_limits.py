@@ -2,11 +2,13 @@
 served as usual."""
 
 import os
+import queue
 import socket
+import threading
 import time
 
 from harness import Cluster, Failure, check, equal, errno_of, limit, slow, wait_for
-from rawpeer import REQUEST, Peer, fields, frame, hello, message
+from rawpeer import REPLY, REQUEST, Peer, fields, frame, hello, message
 
 MIB = 1 << 20
 READ, GETATTR = 66, 65
@@ -71,22 +73,18 @@ def test_a_client_that_reads_no_answers_costs_the_node_little_memory(env):
 @limit(60)
 def test_a_client_gets_all_answers_to_many_small_requests(env):
     with env.cluster(n=1) as cluster:
-        with client_of(cluster, 1) as sock:
+        peer, unsent = Peer(cluster.address(1), hello(cluster.name.encode())), queue.Queue()
+        with peer.socket as sock:
             n = 30000
             asked = b"".join(request(i, f1=GETATTR, f3=1) for i in range(1, n + 1))
-            sent = push(sock, asked, 20)
-            sock.setblocking(True)
+            unsent.put(asked[push(sock, asked, 20):])
             sock.settimeout(slow(20))
-            answers, data = 0, b""
-            while answers < n:
-                if sent < len(asked):
-                    sent += sock.send(asked[sent:sent + 16384])
-                data += sock.recv(1 << 20)
-                while len(data) >= 12:
-                    size = 12 + int.from_bytes(data[:4], "little")
-                    if len(data) < size:
-                        break
-                    data, answers = data[size:], answers + 1
+            peer.send = unsent.put  # so the receipts follow the last request, and sending them never blocks
+            sender = threading.Thread(target=lambda: [sock.sendall(data) for data in iter(unsent.get, None)], daemon=True)
+            sender.start()
+            equal({peer.receive()[0] for _ in range(n)}, {REPLY}, "the types of the answers")
+            unsent.put(None)
+            sender.join()
         check(resident_mib(cluster.nodes[1].pid) < 300, "the node grew")
 
 

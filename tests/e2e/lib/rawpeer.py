@@ -8,6 +8,7 @@ from harness import slow
 from releases import LAST_PROTOCOL, protocol_of_today
 
 HELLO, HELLO_REPLY, RAFT, REQUEST, REPLY, KEEP_ALIVE, _, STATUS_REQUEST, STATUS = range(1, 10)
+PIECE, MARK, RECEIPT, PROGRESS = range(27, 31)  # src/wire/link/pacer.h
 PAYLOAD_MAX = 8 << 20
 
 
@@ -89,6 +90,7 @@ class Peer:
     def __init__(self, address, greet=None):
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), slow(5))
+        self.incomplete = {}  # for each lane, the pieces of a frame
         if greet is not None:
             self.send(greet)
             self.reply = self.receive()
@@ -101,7 +103,22 @@ class Peer:
             pass
 
     def receive(self):
-        """The next frame as (type, payload), or None if the connection ended."""
+        """The next frame as (type, payload), or None if the connection ended. Like a real client, this acknowledges the
+        node's marks, and reassembles a frame that arrives in pieces."""
+        while received := self._next_frame():
+            kind, payload = received
+            if kind == MARK:
+                self.send(frame(RECEIPT, b""))
+            elif kind == PIECE:
+                lane, is_first = payload[:2]
+                whole = self.incomplete[lane] = (b"" if is_first else self.incomplete[lane]) + payload[2:]
+                if len(whole) >= 12 and len(whole) == 12 + int.from_bytes(whole[:4], "little"):
+                    return int.from_bytes(whole[4:6], "little"), whole[12:]
+            elif kind != PROGRESS:
+                return received
+        return None
+
+    def _next_frame(self):
         head = self._exactly(12)
         if head is None:
             return None
