@@ -16,6 +16,8 @@ TESTS = """
     own_address.a_join_that own_address.doctor_advises_move paths_as_keys.each_command_takes poor_links
     raftctl_rights.the_example_of rollback samples.0_2_0_cluster_drops samples.0_3_0_cluster_drops samples.0_4_0_cluster_drops
     samples.1_0_0_cluster_drops samples.1_1_0_cluster_drops samples.1_2_0_cluster_drops samples.1_1_0_sync_links_survive
+    samples.0_4_0_embedded samples.1_0_0_embedded samples.1_1_0_embedded samples.1_2_0_embedded
+    samples.1_0_0_backup_with samples.1_1_0_backup_with samples.1_2_0_backup_with
     setup.leave_never_deletes sites.a_takeover_the_return sites.doctor_leads sites.of_two_takeovers
     sites.rejoin sites.the_leadership_returns slow_disk.an_idle_leader snapshot.a_follower_gets snapshot.a_node_can
     snapshot.a_snapshot_continues split status.the_life_of surviving_locks.an_idle_holder

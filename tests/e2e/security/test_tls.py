@@ -177,7 +177,7 @@ class TlsPeer(Peer):
     """A Peer that connects with TLS and a certificate."""
 
     def __init__(self, cluster, id, cert, greet):
-        self.socket = tls_socket(cluster, id, cert)
+        self.socket, self.incomplete = tls_socket(cluster, id, cert), {}
         self.send(greet)
         self.reply = self.receive()
 
