@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <xxhash.h>
+#include "../../src/store/older/versions.h"
 #include "editors.h"
 #include "witness.h"
 
@@ -28,7 +29,7 @@ static void fit_nodes(struct sim_plan *p)
 
 	if (p->rollback + p->fork + p->forge + p->recover + p->clone + p->admin != 0 && p->untuned == 0) /* one node alone notices nothing */
 		p->founders = MAX(p->founders, 2);
-	if (p->witness + p->absence != 0)
+	if (p->witness + p->absence + p->missing_founder != 0)
 		p->founders = MAX(p->founders, SIM_WITNESS);
 	if (p->disaster != 0) /* for the other sites */
 		p->founders = MIN(p->founders + 1, SIM_NODES_MAX);
@@ -36,6 +37,8 @@ static void fit_nodes(struct sim_plan *p)
 	if (p->errand_every_us != 0 && p->fork + p->forge + p->recover != 0 &&
 	    p->untuned == 0) /* these wait until all nodes vote */
 		p->nodes = p->founders;
+	if (p->old_state != 0) /* for an empty node */
+		p->nodes = MAX(p->nodes, MIN(p->founders + 1, SIM_NODES_MAX));
 	if (p->standbys != 0) {
 		p->founders = MIN(p->founders, SIM_NODES_MAX - 1 - p->standbys);
 		p->nodes = p->founders + p->standbys;
@@ -44,11 +47,11 @@ static void fit_nodes(struct sim_plan *p)
 		p->nodes = MIN(p->nodes, SIM_NODES_MAX - 1);
 }
 
-static void fit_versions(struct sim_plan *p)
+static void fit_old_state(struct sim_plan *p)
 {
-	if (p->certs != 0)
-		p->old_version = MAX(p->old_version, FS_VERSION_0_2);
-	if (p->history != SIM_HISTORY_NONE && p->upgrade_us != 0 && (p->untuned == 0 || p->old_version < FS_VERSION_0_2))
+	if (p->old_state != 0 && p->old_state < FS_VERSION_0_2) /* no cluster has used version 2 */
+		p->old_state = FS_VERSION_FIRST;
+	if (p->old_state != 0 && p->history != SIM_HISTORY_NONE)
 		p->history = SIM_HISTORY_BY_ADMIN;
 }
 
@@ -111,9 +114,6 @@ static void tune_times(struct sim_plan *p)
 
 static void avoid_sizes(struct sim_plan *p)
 {
-	if (p->admin != 0 && p->witness != 0 && p->upgrade_us != 0 && p->old_version < FS_VERSION_0_4 &&
-	    EXCUSED(ADMIN_EXPECTS_VOTING_WITNESS))
-		p->old_version = FS_VERSION_0_4;
 	if (p->hog != 0 && (p->keep_s != PAST_KEEP_S_DEFAULT || p->modes != 0) && EXCUSED(ONLY_HOG_REMOVES_VERSIONS)) {
 		p->keep_s = PAST_KEEP_S_DEFAULT;
 		p->modes = 0;
@@ -123,7 +123,7 @@ static void avoid_sizes(struct sim_plan *p)
 static void fit_plan(struct sim_plan *p)
 {
 	fit_nodes(p);
-	fit_versions(p);
+	fit_old_state(p);
 	if (p->untuned == 0) {
 		tune_mounts(p);
 		tune_history(p);
@@ -175,6 +175,7 @@ static int check_limits(const struct sim_plan *p, struct rfs_err *err)
 	} limits[] = {
 	        {PLAN_FIELD(founders), 1, SIM_NODES_MAX - (p->clone != 0)},
 	        {PLAN_FIELD(nodes), 1, SIM_NODES_MAX},
+	        {PLAN_FIELD(old_state), 0, FS_VERSION_MIN - 1},
 	        {PLAN_FIELD(clients), 0, SIM_CLIENTS_MAX},
 	        {PLAN_FIELD(mounts), 0, SIM_MOUNTS_MAX},
 	        {PLAN_FIELD(workstations), 0, SIM_WORKSTATIONS_MAX},
@@ -233,7 +234,7 @@ void plan_describe(const struct sim_plan *p, char text[PLAN_TEXT_BYTES])
 
 uint32_t plan_version(const struct sim_plan *p)
 {
-	if (p->first_version != 0)
+	if (p->pinned != 0)
 		return FS_VERSION_MIN;
 	return p->raise != 0 ? FS_VERSION_TEST : FS_VERSION_MAX;
 }

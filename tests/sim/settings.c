@@ -1,6 +1,7 @@
 /* The name of each setting of a run, and the probability and range of its random value. plan.h says what the settings
  * mean. */
 #include <string.h>
+#include "../../src/store/older/versions.h"
 #include "disaster.h"
 #include "editors.h"
 #include "plan.h"
@@ -29,7 +30,9 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         OPTION(tentative, 250, 1, 1),
         OPTION(idle_disks, 600, 1, 1),
         OPTION(raise, 300, 1, 1),
-        OPTION(first_version, 19, 1, 1),
+        OPTION(pinned, 19, 1, 1),
+        OPTION(old_state, 16, FS_VERSION_FIRST, FS_VERSION_MIN - 1),
+        OPTION(missing_founder, 10, 1, 1),
         OPTION(sorting, 100, 1, 1),
         OPTION(name_hashes, 80, 2, 2),
 
@@ -160,7 +163,6 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         MIXED(history_bytes, PAST_BYTES_DEFAULT, PAST_BYTES_DEFAULT, 600, PAST_BYTES_MIN,
               PAST_BYTES_MIN),
         MIXED(past_steps, 16, 256, 500, 16, 32),
-        MIXED(old_version, FS_VERSION_MIN, FS_VERSION_MIN, 700, FS_VERSION_0_2, FS_VERSION_MAX - 1),
         OPTION(untuned, 100, 1, 1),
         OPTION(admin_seed, 0, 1, 999999),
         NUMBER(variant, 0, 0),

@@ -10,6 +10,7 @@
  *   host.h         a machine that runs the real client, and its connections
  *   certs.h        a cluster that manages its certificates
  *   witness.h      a voter without data
+ *   old_state.h    the data of a cluster that has stopped at an old protocol version
  *   loads.h        what the clients do, and a list of the loads
  *
  *   faults.c       faults of nodes, disks and network
@@ -284,7 +285,6 @@ void calendar_start(struct sim *s);
 void calendar_pass_time(struct sim *s, uint64_t us);
 int64_t calendar_right_date_us(const struct sim_node *v); /* without the fault `wrong_date` */
 bool calendar_has_old_release(const struct sim *s); /* for a node that starts now */
-bool calendar_is_upgrading(const struct sim *s);    /* some node has an old protocol version */
 
 /* net.c */
 void net_send(struct sim *s, const struct sim_node *from, raft_id to, const struct wire_message *m);
