@@ -159,13 +159,12 @@ static int refuse_release(const char *release, struct rfs_err *err)
 	return rfs_err_set(err, RFS_EVERSION,
 	                   "the mount belongs to raftfs %s, and raftfs %s can continue only a "
 	                   "mount of %s or later. Upgrade it to %s first, or unmount it",
-	                   release, RAFTFS_VERSION, SAVED_MOUNT_OLDEST_RELEASE,
-	                   SAVED_MOUNT_OLDEST_RELEASE);
+	                   release, RAFTFS_VERSION, FS_RELEASE_MIN, FS_RELEASE_MIN);
 }
 
 int saved_mount_check_release(const char *release, struct rfs_err *err)
 {
-	if (strverscmp(release, SAVED_MOUNT_OLDEST_RELEASE) < 0)
+	if (strverscmp(release, FS_RELEASE_MIN) < 0)
 		return refuse_release(release, err);
 	return 0;
 }

@@ -11,9 +11,7 @@
 
 #include "options.h"
 
-/* The release before this one. A mount of an older release cannot be continued. */
-#define SAVED_MOUNT_OLDEST_RELEASE "1.3.0"
-#define SAVED_MOUNT_RELEASE_BYTES  32u
+#define SAVED_MOUNT_RELEASE_BYTES 32u
 
 struct saved_mount {
 	/* The release that has written the state. It is empty for 1.3.0 and earlier ones. */

@@ -18,6 +18,7 @@
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/text.h"
+#include "../../src/wire/old_cluster.h"
 
 /* Timeout for each reply from the old process, which may have to stop a node first. */
 #define ANSWER_MS 30000u
@@ -329,7 +330,11 @@ static void take_over_if_connected(uv_timer_t *t)
 	client_get_info(p->client, &info);
 	if (!info.connected && ++s->n_checks % CHECKS_PER_OFFER == 0)
 		s->offer.has_leader = old_process_has_leader(p);
-	if (info.connected || !s->offer.has_leader) {
+	if (info.leader_version != 0 && info.leader_version < FS_VERSION_MIN) {
+		(void)rfs_err_set(&err, RFS_EVERSION, OLD_CLUSTER_FORMAT, info.leader_version,
+		                  FS_VERSION_MIN);
+		give_up(p, err.msg);
+	} else if (info.connected || !s->offer.has_leader) {
 		take_over(p);
 	} else if (info.refused == 0 && clock_mono_ms() - s->began_ms < CONNECT_MS) {
 		(void)uv_timer_start(t, take_over_if_connected, CHECK_LEADER_MS, 0);

@@ -132,7 +132,7 @@ test-upgrade: deps-test
 	@scripts/build-release.sh $(LAST_RELEASE)
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_refused.py upgrade_stopped.py test_migration.py
+		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_mounts.py upgrade_refused.py upgrade_stopped.py test_migration.py
 
 ## test-systemd: under a real systemd, restart, kill and freeze a mount ROUNDS=100 times, make backups, and change sites (needs root)
 test-systemd: deps-test
@@ -155,7 +155,7 @@ test-recipes: deps-test
 test-last-upgrade: deps-test
 	@scripts/build-release.sh --quick $(LAST_RELEASE)
 	@$(MAKE) $(PARALLEL) programs
-	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -j 4 upgrade_clusters.py upgrade_refused.py
+	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -j 4 upgrade_clusters.py upgrade_mounts.py upgrade_refused.py
 
 ## heavy: programs that take long (git, fio, stress-ng, PostgreSQL, NFS; installed first), and large sizes
 heavy: deps-test

@@ -538,6 +538,7 @@ void client_get_info(const struct client *c, struct client_info *info)
 	                               ? UINT64_MAX
 	                               : client_now(&c->core) - c->leader.heard_ms;
 	info->connected = c->leader.target != NULL;
+	info->leader_version = info->connected ? c->leader.target->cluster_version : 0;
 	info->inflight = c->requests.n_changes;
 	info->caches = client_caches(&c->core);
 	if (info->caches)

@@ -390,6 +390,7 @@ struct client_info {
 	char leader_address[300]; /* "": unknown */
 	uint64_t leader_seen_ms;  /* time since the leader's last message; UINT64_MAX: none */
 	bool connected;           /* to the leader */
+	uint32_t leader_version;  /* with `connected`: the cluster's protocol version; 0: unknown */
 	raft_id leader_through;   /* node that forwards messages to the leader; 0: none */
 	size_t inflight;          /* changes that have not ended yet */
 	uint64_t retries, reconnects;

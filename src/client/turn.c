@@ -30,7 +30,7 @@ static void restart_link(struct client *c, struct link *l, const struct rfs_err 
 		handle_lost_link(c, l, why);
 }
 
-void client_connected(struct client *c, struct client_conn *conn, raft_id node, uint32_t version)
+void client_connected(struct client *c, struct client_conn *conn, raft_id node)
 {
 	struct link *l = link_of_conn(&c->links, conn);
 
@@ -40,7 +40,7 @@ void client_connected(struct client *c, struct client_conn *conn, raft_id node, 
 		scouts_connected(&c->scouts, conn, node);
 		return;
 	}
-	link_connected(l, node, version);
+	link_connected(l, node);
 	route_end_dial(&c->route, l);
 	renewal_ask(&c->renewal, l);
 	link_ask(l);

@@ -176,8 +176,7 @@ static void deliver_to_host(void *ctx)
 		return;
 	if (!st->greeted && c->streams[TO_NODE].greeted) {
 		st->greeted = true;
-		client_connected(c->host->client, c, c->dialed->id,
-		                 node_version(&c->host->sim->nodes[c->dialed->id - 1]));
+		client_connected(c->host->client, c, c->dialed->id);
 	} else if (take_frame(st, &f)) {
 		c->n_replies += f.type == FRAME_REPLY;
 		client_receive(c->host->client, c, &f);

@@ -280,9 +280,8 @@ bool link_close(struct link *l, const struct rfs_err *why)
 
 /* ---- events of the connection ---- */
 
-void link_connected(struct link *l, raft_id node, uint32_t version)
+void link_connected(struct link *l, raft_id node)
 {
-	l->version = version;
 	l->setup_ms = client_now(l->links->core) - l->dialed_ms;
 	if (l->asked_with_hello)
 		l->asked_ms = l->last_asked_ms = client_now(l->links->core);
@@ -440,6 +439,7 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 	                         ? st->sync_us - st->others_sync_us
 	                         : 0;
 	l->leader_id = st->leader_id;
+	l->cluster_version = st->protocol_version;
 	l->n_clients = st->clients;
 	l->links->most_clients = max_u64(l->links->most_clients, min_u64(st->clients, WIRE_CROWD_MAX));
 	if (l->leader_id != l->id)

@@ -24,7 +24,7 @@ struct link {
 
 	struct client_conn *conn; /* NULL: not connected; the client connects at dial_at_ms */
 	bool up;                  /* the connection is ready: both sides have sent their hello */
-	uint32_t version;         /* the protocol version of the connection */
+	uint32_t cluster_version; /* the protocol version in the node's last status */
 	bool usable;              /* the node is connected and belongs to the client's cluster */
 	bool refuses_reads;       /* the node serves no data, according to its last status */
 	bool lists_mounts; /* the node's status has shown that it may get the reports of mounts (presence.h) */
@@ -124,7 +124,7 @@ void link_dial_soon(struct link *l);
 /* Node `id` was found at `host` and `port`. Unless the client is connected to that node, its next attempt to connect
  * uses this address. */
 void link_redirect(struct links *ls, raft_id id, const char *host, uint16_t port);
-void link_connected(struct link *l, raft_id node, uint32_t version);
+void link_connected(struct link *l, raft_id node);
 /* link_close() closes the connection, and link_disconnected() records that it has ended. The link connects again later.
  * `why` is the error, or has the code 0 if there was none. Both return whether the link was up. If so, the caller must
  * notify each part of the client that may have sent requests on it. */

@@ -220,8 +220,7 @@ static void conn_on_ready(struct net_conn *net)
 	struct client_conn *conn = conn_of(net);
 
 	pass_on_revocation(conn->shell);
-	client_connected(conn->shell->client, conn, net_conn_peer(net)->id,
-	                 net_conn_peer(net)->version);
+	client_connected(conn->shell->client, conn, net_conn_peer(net)->id);
 }
 
 static void conn_on_frame(struct net_conn *net, const struct frame *f)
