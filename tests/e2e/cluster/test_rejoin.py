@@ -105,7 +105,7 @@ def test_an_old_host_rejoins_a_restored_cluster_with_its_newer_data(env):
         a.launch().wait_said("is mounted at")
         said = a.ctl("rejoin", *new.invite())
         says(said, "now runs node 2", "this host is a voter", r"copy +color")
-        a.ctl(*re.search(r"(?m)^ *raftctl (merge .*) --data-dir", said)[1].split())
+        a.ctl(*re.search(r"(?m)^ *raftctl (merge .*) --data-dir", said)[1].split(), "--yes")
         says(web.ctl("rejoin", *new.invite("--role", "client")), "this host is a client")
         a.kill()
         a.start()
@@ -148,7 +148,7 @@ def test_the_old_cluster_is_named_after_a_restore_until_its_hosts_and_data_are_b
         backup.rename(env.dir / "moved.backup")
         check("raftctl merge" not in a.ctl("doctor"), "doctor advises a backup that was moved away")
         (env.dir / "moved.backup").rename(backup)
-        said = a.ctl("leave")
+        said = a.ctl("leave", "--yes")
         check("Keep it" in said and not re.search(r"rm -r \S*/nodes", said), f"leave suggests deleting the data: {said}")
 
 
@@ -159,9 +159,9 @@ def test_rejoin_names_a_running_release_that_is_too_old(env):
         b, = join_standbys(cluster, a, "b")
         a.ctl("member", "remove", b.id, "--yes")
         settings, invitation = b.toml.read_text(), a.invite()
-        b.toml.write_text(settings.replace("[cluster]\n", "[cluster]\nprotocol_version_max = 8\n"))  # raftctl stays newer than the node
+        b.toml.write_text(settings.replace("[cluster]\n", "[cluster]\nprotocol_version_max = 9\n"))  # raftctl stays newer than the node
         said = b.ctl("rejoin", *invitation, "--force", "--timeout", 2, code=3)
-        says(said, rf"protocol version \d+, but the running node {b.id} supports only 8. Upgrade this host")
+        says(said, rf"protocol version \d+, but the running node {b.id} supports only 9. Upgrade this host")
         b.stop()
         b.toml.write_text(settings)
         b.launch().wait_said("already belongs")

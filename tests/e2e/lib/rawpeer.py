@@ -5,8 +5,10 @@ import socket
 import struct
 
 from harness import slow
+from releases import LAST_PROTOCOL, protocol_of_today
 
 HELLO, HELLO_REPLY, RAFT, REQUEST, REPLY, KEEP_ALIVE, _, STATUS_REQUEST, STATUS = range(1, 10)
+PIECE, MARK, RECEIPT, PROGRESS = range(27, 31)  # src/wire/link/pacer.h
 PAYLOAD_MAX = 8 << 20
 
 
@@ -78,7 +80,7 @@ def fields(payload):
     return found
 
 
-def hello(cluster=b"", node_id=0, incarnation=1, to_node=0, low=1, high=1, **more):
+def hello(cluster=b"", node_id=0, incarnation=1, to_node=0, low=LAST_PROTOCOL, high=protocol_of_today(), **more):
     return frame(HELLO, message(f1=low, f2=high, f3=cluster, f4=node_id, f5=incarnation, f6=to_node, **more))
 
 
@@ -88,6 +90,7 @@ class Peer:
     def __init__(self, address, greet=None):
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), slow(5))
+        self.incomplete = {}  # for each lane, the pieces of a frame
         if greet is not None:
             self.send(greet)
             self.reply = self.receive()
@@ -100,7 +103,22 @@ class Peer:
             pass
 
     def receive(self):
-        """The next frame as (type, payload), or None if the connection ended."""
+        """The next frame as (type, payload), or None if the connection ended. Like a real client, this acknowledges the
+        node's marks, and reassembles a frame that arrives in pieces."""
+        while received := self._next_frame():
+            kind, payload = received
+            if kind == MARK:
+                self.send(frame(RECEIPT, b""))
+            elif kind == PIECE:
+                lane, is_first = payload[:2]
+                whole = self.incomplete[lane] = (b"" if is_first else self.incomplete[lane]) + payload[2:]
+                if len(whole) >= 12 and len(whole) == 12 + int.from_bytes(whole[:4], "little"):
+                    return int.from_bytes(whole[4:6], "little"), whole[12:]
+            elif kind != PROGRESS:
+                return received
+        return None
+
+    def _next_frame(self):
         head = self._exactly(12)
         if head is None:
             return None

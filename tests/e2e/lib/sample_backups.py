@@ -20,15 +20,14 @@ def new_key(path):
 
 
 def back_up(host):
-    """Older releases print "checked" instead of "verified"."""
-    return Path(re.search(r"wrote and (?:verified|checked) (\S+)", host.ctl("backups", "now")).group(1))
+    return Path(re.search(r"wrote and verified (\S+)", host.ctl("backups", "now")).group(1))
 
 
 def create(a, b, c):
     folder = a.directory / FOLDER
     (folder / "of-b").mkdir(parents=True)
     a.ctl("backups", "on", "--for-cluster", "--encrypt-to", new_key(folder / "cluster.key"), "--backup-keep", CLUSTER_KEEPS)
-    b.ctl("backups", "on", "--backup-dir", folder / "of-b", "--encrypt-to", new_key(folder / "b.key"), "--backup-keep", HOST_KEEPS)
+    b.ctl("backups", "on", "--backup-dir", folder / "of-b", "--encrypt-to", new_key(folder / "b.key"), "--backup-keep", HOST_KEEPS, "--yes")
     c.ctl("backups", "off")
     a.ctl("set", "backed-up", "by the release")
     back_up(a)
@@ -61,7 +60,7 @@ def create_write_once(host):
     (folder / "rclone.conf").touch(0o600)
     (folder / "rclone.conf").write_text(f"[far]\ntype = alias\nremote = {folder}\n")
     host.ctl("backups", "on", "--with-history", "--backup-keep", 1, "--copy-to", "far:copies", "--rclone-config", folder / "rclone.conf",
-             "--copy-unencrypted", "--write-once")
+             "--copy-unencrypted", "--write-once", "--yes")
     back_up(host)
 
 

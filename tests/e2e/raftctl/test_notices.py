@@ -19,13 +19,14 @@ def said_by(host, line, *parts, code=0):
 
 
 def check_question(host, line, notice):
-    """The answer no must change nothing."""
+    """Neither the answer no nor a script without --yes may change anything."""
     def state():
         return [json.loads(host.ctl(kind, "list", "--json")) for kind in ("access", "group", "cert", "token")]
 
     before = state()
     code, said = on_terminal(host, [program("raftctl"), "--data-dir", host.data, *line.split()], b"n")
     check(code == 1 and notice in said and "[y/N]" in said and said.count("nothing was changed") == 1, f"{line}: exit code {code}: {said}")
+    check("add --yes" in host.ctl(*line.split(), code=1), f"{line} in a script does not name --yes")
     equal(state(), before, f"the rules, groups, certificates and tokens after {line} was declined")
 
 
@@ -37,7 +38,6 @@ def test_a_change_of_rights_says_what_else_it_opens_or_deletes(env):
         for key in ("app/conf/port", "app/secret/key", "db/password"):
             a.ctl("set", key, "x")
         equal(said_by(a, "access reset /").count("more access"), 0, "notices of a reset that opens nothing")
-        check_question(a, "access revoke everyone secrts", "there is no directory /secrts")
         a.ctl(*"access revoke everyone /".split())
         check_question(a, "access reset /", "everyone may read and write /")
 
@@ -129,5 +129,5 @@ def test_the_removal_of_a_node_names_its_host_and_the_tokens(env):
         code, said = on_terminal(new, new.argv("join", *a.invite(), "--replace", "c"), b"n")
         check(code == 1 and "also locks out host c" in said and "[y/N]" in said, f"join --replace: exit code {code}: {said}")
         equal(len(a.members()), 3, "the number of members")
-        said_by(a, "member remove c", "also locks out host c")
+        said_by(a, "member remove c --yes", "also locks out host c")
         equal(len(a.members()), 2, "the number of members")

@@ -142,7 +142,7 @@ def test_the_owner_of_a_directory_uses_and_renews_its_certificate_until_it_is_re
         as_owner(env, "cert", "renew", pg)
         check((pg / "host.pem").read_text() != valid, "cert renew keeps a certificate that is not due")
 
-        a.ctl("cert", "revoke", "pg")
+        a.ctl("cert", "revoke", "pg", "--yes")
         as_owner(env, "cert", "renew", pg, code=4)
         check(not etcd_health(pg, port), "the API accepts a revoked certificate")
         again = env.dir / "home" / "linked"
@@ -166,7 +166,7 @@ def test_services_keep_working_while_the_authority_and_all_nodes_change(env):
         b = cluster.host("b").join(a.invite(), "--api-port", port)
         as_owner(env, "--cluster", pg, "get", "color")  # learns of b
 
-        said = a.ctl("member", "remove", a.id)
+        said = a.ctl("member", "remove", a.id, "--yes")
         check("old certificate authority: pg" in said and "cert renew DIR" in said, f"member remove does not name the service: {said}")
         a.kill()
         check("old certificate authority: pg" in b.ctl("cert", "list"), "cert list does not name the service")
