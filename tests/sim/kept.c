@@ -32,13 +32,13 @@ const struct kept_plan kept_plans[] = {
          "of client $M with -28 {a session later};"
          "entry *: write * by session $N: 0"},
         /* A client survives if full disks refuse its session. */
-        {"session_refused_by_full_disks", 10,
+        {"session_refused_by_full_disks", 13,
          "plain,clients=3,founders=1,full=5,expire=5,fault_every_us=200000",
          "client $M: sends request $N (session-open;"
          "answers request $N of client $M with -28;"
          "client $M: worker *: result 0"},
         /* An UNLOCK of an ended session ends after a late refusal. */
-        {"unlock_of_ended_session", 1,
+        {"unlock_of_ended_session", 2,
          "plain,clients=3,workstations=2,founders=1,expire=4,fault_every_us=100000,"
          "short_us=415921",
          "$M: sends request $N (unlock;"
@@ -54,7 +54,7 @@ const struct kept_plan kept_plans[] = {
          "fault_every_us=150000,upgrade_us=1000000",
          "{$a leads, $b is old, $a still sends to the removed $b, not $a has an old member}"},
         /* A leader does not take the entries of a lost disk for those of the new one. */
-        {"lost_disk_in_upgrade", 2,
+        {"lost_disk_in_upgrade", 5,
          "plain,clients=1,client_think_us=200000,founders=5,wipe=4,fault_every_us=100000,"
          "upgrade_us=2000000",
          "node $a: loses its disk {$_ is old};"
@@ -76,7 +76,7 @@ const struct kept_plan kept_plans[] = {
          "node $b: reaches node $a;"
          "{$a gets an old address from $b}"},
         /* A witness does not wait for the snapshot of a dead leader. */
-        {"witness_snapshot_of_dead_leader", 12,
+        {"witness_snapshot_of_dead_leader", 19,
          "plain,clients=2,witness=1,flush_entries=2,keep_entries=0,crash=5,"
          "fault_every_us=400000",
          "{$a is the witness, $a is receiving a snapshot from $b, not $b runs};"
@@ -91,7 +91,7 @@ const struct kept_plan kept_plans[] = {
         {"steady_clock", 322324,
          "plain,editors=1,jobs=3,keep_s=600,long_pause=173,founders=4,run_us=4200000,"
          "flush_entries=354,keep_entries=8,drop=189,slow_disk=37,fault_every_us=820000,"
-         "crash=6,disk_crash=2,partition=7,pause=9,transfer=3,upgrade_us=1299749",
+         "crash=6,disk_crash=2,partition=7,pause=9,transfer=3,old_state=1",
          "{$a leads, not $a has a steady clock};"
          "{soon, $a leads, $a has a steady clock, $a has uncommitted entries}"},
         /* A change pays for its points once, however often a full log refuses it. */
@@ -123,7 +123,7 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a knows a difference from $b, not $b is connected to $a}"},
         /* A node that restarts below its difference notices that it is alone. */
-        {"restart_below_difference", 150,
+        {"restart_below_difference", 158,
          "plain,forge=1,clients=2,flush_entries=100,crash=4,fault_every_us=900000,"
          "run_us=8000000",
          "{$a knows a difference from $b};"
@@ -146,7 +146,7 @@ const struct kept_plan kept_plans[] = {
          "$c has a later last term than $a, not $b has a later last term than $c, "
          "not $c has a later last term than $b}"},
         /* The rolled-back node with the newest log begins an election. */
-        {"newest_log_rolled_back", 26,
+        {"newest_log_rolled_back", 27,
          "plain,fork=1,clients=1,client_think_us=200000,founders=3,crash=4,partition=4,"
          "transfer=9,fault_every_us=500000,run_us=12000000",
          "node $a: candidate in {$a is rolled back, $a has a newer log than $_, "
@@ -158,7 +158,7 @@ const struct kept_plan kept_plans[] = {
          "{$a is rolled back, $b has diverged, $b has a newer log than $a, not $_ leads};"
          "leader in term"},
         /* A follower catches up although its leader uses a term again. */
-        {"term_used_again", 29,
+        {"term_used_again", 32,
          "plain,fork=1,clients=1,client_think_us=200000,run_us=3000000,flush_entries=2,"
          "keep_entries=2,crash=2,transfer=9,fault_every_us=400000",
          "node $a: leader in term $N;"
@@ -173,7 +173,7 @@ const struct kept_plan kept_plans[] = {
          "node $b: leader in term $N;"
          "{$a follows $b, not $b has a newer log than $a}"},
         /* A transfer ends in time although other connections fill the line of the leader. */
-        {"leader_on_filled_line", 18, "plain,transfers=1,founders=3",
+        {"leader_on_filled_line", 19, "plain,transfers=1,founders=3",
          "mover 0: sends request * (read, * to node $a {$a leads, $a has a slow line, "
          "$a sends a large entry to $_};"
          "the read has taken"},
@@ -186,12 +186,12 @@ const struct kept_plan kept_plans[] = {
          "{$a leads, $a has a slow line, $a has jitter, $a sends a large entry to $_};"
          "the write has taken"},
         /* The first bursts to four followers fill the line of the leader. */
-        {"four_first_bursts", 370, "transfers,founders=5",
+        {"four_first_bursts", 376, "transfers,founders=5",
          "{$a has a full line, $a sends a large entry to $b, $a sends a large entry to $c, "
          "$a sends a large entry to $d, $a sends a large entry to $e};"
          "the write has taken"},
         /* Other voters receive an entry while the leader hands over without it. */
-        {"hurried_handover", 144, "plain,transfers=1,founders=3",
+        {"hurried_handover", 155, "plain,transfers=1,founders=3",
          "{$a hurries a handover to $b, $a has a newer log than $b, "
          "$c has part of a frame from $a};"
          "node $b: leader in"},
@@ -201,11 +201,11 @@ const struct kept_plan kept_plans[] = {
          "$a sends a large entry to $b, $b has probed its speed to $_};"
          "the write has taken {$a leads}"},
         /* Jitter lets one probe show a slow successor as fast. */
-        {"probe_meets_jitter", 158748700586, "transfers,founders=5,untuned=0",
+        {"probe_meets_jitter", 158748700589, "transfers,founders=5,untuned=0",
          "{$a leads, $a has a slow line, $a sends a large entry to $b, "
          "not $b has a faster line than $a, $b has jitter, $b has probed its speed to $_}"},
         /* The heartbeats wait behind the first large entry on a slow line. */
-        {"heartbeats_behind_first_entry", 353202396982, "transfers,founders=5",
+        {"heartbeats_behind_first_entry", 353202396986, "transfers,founders=5",
          "{$a has a full line, $b misses the heartbeats of $a, "
          "$b has part of a frame from $a};"
          "the write has taken"},
@@ -215,7 +215,7 @@ const struct kept_plan kept_plans[] = {
          "$b has part of a frame from $a};"
          "the write has taken"},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
-        {"urgent_version_fails", 55,
+        {"urgent_version_fails", 60,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "version $M has passed;"
@@ -224,7 +224,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $b: error: version $N has failed;"
          "loading version $M"},
         /* A new host fails the version on which the others have settled. */
-        {"new_host_fails", 29,
+        {"new_host_fails", 30,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $a: version $N has passed;"
@@ -232,7 +232,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: error: version $N has failed;"
          "syncer $M: error: version $N is not loaded"},
         /* A version is rejected after one host has settled on it. */
-        {"settled_version_is_rejected", 30, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"settled_version_is_rejected", 31, "plain,sync_turns,sync_edits=0,history,founders=1",
          "syncer $M: version $N has passed;"
          "version $N has failed;"
          "syncer $M: *version $N is rejected, so this host uses"},
@@ -244,12 +244,12 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: *is rejected, so this host uses;"
          "syncer $M: error: cannot fetch version"},
         /* After a jump of its clock, a host on a large board still polls for its turn. */
-        {"poll_after_clock_jump", 30, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"poll_after_clock_jump", 32, "plain,sync_turns,sync_edits=0,history,founders=1",
          "the board has a shortlist;"
          "syncer $M: its clock jumps {soon};"
          "the board has a shortlist;"
          "syncer $M: loading version {soon}"},
-        {"poll_after_clock_jump_with_clone", 28,
+        {"poll_after_clock_jump_with_clone", 30,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "is cloned as;"
@@ -272,14 +272,14 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: rolled back to version {soon};"
          "syncer $M: the service falls sick {soon}"},
         /* The old site returns as standbys, and the administrator switches back. */
-        {"takeover_and_way_back", 21,
+        {"takeover_and_way_back", 26,
          "plain,clients=1,client_think_us=200000,certs=1,standbys=2,takeover=1",
          "the main site is cut off {$a has the voter $b, $a is a learner};"
          "node $a: takes over;"
          "{$b is on the side of $a, $a has the learner $b};"
          "{$b leads, $b has the learner $a}"},
         /* A standby takes over with a roster that is newer than its log. */
-        {"takeover_with_newer_roster", 41,
+        {"takeover_with_newer_roster", 51,
          "plain,certs=1,founders=2,standbys=1,takeover=1,errand_every_us=130000,drop=100,"
          "flush_entries=1,keep_entries=0",
          "node $a: begins epoch;"
@@ -377,7 +377,7 @@ const struct kept_plan kept_plans[] = {
          "host $b: joins at {not $b is lost};"
          "{$a has the member $b, $b is on the side of $a, not $a has recorded that $b serves}"},
         /* The recovered node has a roster that is ahead of its log. */
-        {"left_out_id_is_free", 1439,
+        {"left_out_id_is_free", 1441,
          "plain,disaster=1,only_appends,certs=1,founders=2,admin_seed=357",
          "node $a: is killed {$a has a roster ahead of its log};"
          "host $a: recovers;"
@@ -575,7 +575,7 @@ const struct kept_plan kept_plans[] = {
          "doctor on {$a is lost, not $a has the voter $_, $b is on the side of $a, "
          "$b is a learner, $b runs}"},
         /* A recovered node has the loser's newer roster on its disk. */
-        {"losers_roster_keeps_ids", 138877049281,
+        {"losers_roster_keeps_ids", 138877049282,
          "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=5,certs=1,witness=0,"
          "admin_seed=12010672680517906268",
          "node $a: is killed {$b outranks $a, $a has the roster of the side of $b, "

@@ -9,6 +9,7 @@
 #include "../../src/store/names/dentry.h"
 #include "../../src/store/past/images.h"
 #include "certs.h"
+#include "old_state.h"
 #include "watch_past.h"
 #include "watch_times.h"
 #include "witness.h"
@@ -417,7 +418,7 @@ void watch_past_turn(struct sim_node *v)
 void watch_past_end(struct sim *s)
 {
 	for (unsigned i = 0; s->past != NULL && i < s->plan.nodes; i++)
-		if (!node_is_witness(&s->nodes[i]) && !certs_is_outside(&s->nodes[i]))
+		if (!node_is_witness(&s->nodes[i]) && !certs_is_outside(&s->nodes[i]) && !old_state_is_missing(&s->nodes[i]))
 			check_node(&s->nodes[i], 1 + CHECKS_AT_END / (unsigned)s->plan.nodes);
 }
 

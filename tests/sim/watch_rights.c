@@ -270,7 +270,10 @@ static void check_reply(const struct sim_node *v, struct sent_request *r,
 	if (is_limited(r->user))
 		watch_reply_leaks(v, r->user, r->op, reply);
 	if (r->exceeds_role) {
-		if (res->err != -EACCES && res->err != RFS_ENOTLEADER &&
+		/* Until it has raised an old protocol version, a leader asks for all requests again. */
+		const bool is_early = res->err == RFS_EBUSYLIMIT && store_version(v->store) < FS_VERSION_MIN;
+
+		if (res->err != -EACCES && res->err != RFS_ENOTLEADER && !is_early &&
 		    !(res->err == -EINVAL && is_malformed(r)))
 			sim_fail(s, "the %s of %s gets %d, but its role forbids it",
 			         fs_op_name(r->op->kind), model_subjects[r->sender], res->err);
