@@ -51,7 +51,7 @@ static const struct counter {
         COUNTER(forbidden, "operations forbidden", 30000),
         COUNTER(events, "events checked", 100000),
         COUNTER(points, "points", 100000),
-        /* Too rare for a minimum; a fixed run in kept.c checks them instead. */
+        /* Too rare for a minimum. */
         COUNTER(samples, "samples", 0),
         COUNTER(dropped, "points dropped", 70000),
         COUNTER(points_read, "points read", 90000),
