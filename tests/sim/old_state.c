@@ -71,7 +71,7 @@ static void put_command(struct old_cluster *c, struct old_entry *e)
 	rfs_check(older_op_fits(&op, version));
 	wire_put_command(&e->payload, &cmd);
 	if (version >= FS_VERSION_0_2)
-		wire_put_stamp(&e->payload, index, &cmd.origin);
+		wire_put_stamp(&e->payload, cmd.time_ns, &cmd.origin);
 }
 
 static enum raft_entry_kind choose_kind(struct old_cluster *c, struct raft_pos pos, const struct raft_entry *before)
