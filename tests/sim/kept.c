@@ -49,7 +49,7 @@ const struct kept_plan kept_plans[] = {
          "sends request $N (remove-owned, * to node $a {$a has a full disk};"
          "entry *: remove-owned *: 0"},
         /* An older node that was just removed does not get the new protocol version. */
-        {"old_node_leaves", 2,
+        {"old_node_leaves", 18,
          "plain,clients=1,client_think_us=200000,founders=4,nodes=5,change=19,"
          "fault_every_us=150000,upgrade_us=1000000",
          "{$a leads, $b is old, $a still sends to the removed $b, not $a has an old member}"},
@@ -110,7 +110,7 @@ const struct kept_plan kept_plans[] = {
          "point * of kind;"
          "points read"},
         /* A peer that cannot see a difference does not overwrite a diverged node. */
-        {"unseen_difference", 44,
+        {"unseen_difference", 57,
          "plain,forge=1,clients=1,founders=5,flush_entries=2,keep_entries=2,crash=4,"
          "partition=6,transfer=19,fault_every_us=300000",
          "{$a has diverged, $b leads, $a gets a comparison from $b, "
@@ -182,7 +182,7 @@ const struct kept_plan kept_plans[] = {
          "line $a: drops its open connections {$a leads, $a has a full line};"
          "connection to node $a:"},
         /* Jitter must not open the window of a slow link. */
-        {"quick_receipt_on_slow_line", 34, "plain,transfers=1,founders=3",
+        {"quick_receipt_on_slow_line", 48, "plain,transfers=1,founders=3",
          "{$a leads, $a has a slow line, $a has jitter, $a sends a large entry to $_};"
          "the write has taken"},
         /* The first bursts to four followers fill the line of the leader. */
@@ -237,7 +237,7 @@ const struct kept_plan kept_plans[] = {
          "version $N has failed;"
          "syncer $M: *version $N is rejected, so this host uses"},
         /* A host without files can use only earlier versions, and the history has lost them. */
-        {"earlier_versions_are_lost", 913,
+        {"earlier_versions_are_lost", 929,
          "plain,sync_turns=2,founders=1,history=1,keep_s=1,host_fault=60,run_us=9000000,"
          "delay_max_us=1000,disk_max_us=1000",
          "syncer $M: loses its copies;"
@@ -258,14 +258,14 @@ const struct kept_plan kept_plans[] = {
          "the board has a shortlist;"
          "syncer $M: loading version {soon}"},
         /* A person starts a dead unit just after the reload of its cure has failed. */
-        {"unit_starts_beside_reload", 24,
+        {"unit_starts_beside_reload", 52,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $M: reloads its dead unit with version $N for a trial;"
          "syncer $M: a person repairs {soon};"
          "syncer $M: reloads its running unit with version $N for a trial {soon}"},
         /* A host falls sick just after it has rolled back a late failure. */
-        {"sick_after_rollback", 61,
+        {"sick_after_rollback", 92,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $M: error: version $N has failed: step 2;"
@@ -294,7 +294,7 @@ const struct kept_plan kept_plans[] = {
          "{$a reports heavy loss to $b, $b reports breaks to $a};"
          "poor links named"},
         /* A node drops a comparison, because its disk fails just after a Raft snapshot. */
-        {"comparison_meets_failing_disk", 3353,
+        {"comparison_meets_failing_disk", 3402,
          "plain,clients=2,client_think_us=200000,fork=1,nodes=7,change=2,eio=5,full=3,"
          "flush_entries=2,keep_entries=0,fault_every_us=100000,job_us=2000,chunk_bytes=4096,"
          "run_us=2500000",
@@ -317,7 +317,7 @@ const struct kept_plan kept_plans[] = {
          "run_us=12000000,pause=3,fault_every_us=1000000",
          "is unanswered change 24 of its key"},
         /* The only voter's disk hangs while it stores the new address of its standby. */
-        {"standby_moves_before_takeover", 7,
+        {"standby_moves_before_takeover", 21,
          "plain,nodes=2,founders=1,certs=1,clients=1,client_think_us=200000,move_every_us=865639,"
          "standbys=1,takeover=1,hang=2,fault_every_us=807888,run_us=6000000",
          "node $b: moves {$b is a learner};"
