@@ -211,7 +211,11 @@ static bool leads_below_minimum(const struct sim_node *v)
 
 void old_state_check_append(const struct sim_node *v, const struct raft_entry *e)
 {
-	if (leads_below_minimum(v) && e->kind != RAFT_ENTRY_NOOP && e->kind != RAFT_ENTRY_DECISION && e->kind != RAFT_ENTRY_VERSION)
+	/* Raft itself finishes a change of members that an earlier leader has begun. */
+	const bool ends_change = e->kind == RAFT_ENTRY_CONFIG && v->conf_now.n_old > 0;
+	const bool is_allowed = e->kind == RAFT_ENTRY_NOOP || e->kind == RAFT_ENTRY_DECISION || e->kind == RAFT_ENTRY_VERSION || ends_change;
+
+	if (leads_below_minimum(v) && !is_allowed)
 		sim_fail(v->sim, "leader %u appends entry %llu of kind %d at protocol version %u", v->at + 1, ull(e->pos.index), e->kind,
 		         store_version(v->store));
 }
