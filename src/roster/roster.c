@@ -640,7 +640,9 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 		                   known->is_standby
 		                           ? "standby"
 		                           : cert_role_label(known->role, known->is_witness),
-		                   SHELL_LINE("raftctl", "cert", "revoke", shell_before_name(known->name), known->name).text);
+		                   SHELL_LINE("raftctl", "cert", "revoke",
+		                              shell_before_name(known->name), known->name)
+		                           .text);
 	if (known == NULL && add_new_host(r, role, t, wish, now_s, err) != 0)
 		return err->code;
 	use_token(t, roster_find_key(r, wish->key));

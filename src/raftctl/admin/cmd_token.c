@@ -317,8 +317,10 @@ static void warn_of_used_token(struct ctl *ctl, struct roster *r, const char *id
 	if (h != NULL)
 		(void)ctl_offer_on_cluster(
 		        ctl, CTL_DONE,
-		        h->role == CERT_NODE ? SHELL_LINE("raftctl", "member", "remove", shell_before_name(h->name), h->name)
-		                             : SHELL_LINE("raftctl", "cert", "revoke", shell_before_name(h->name), h->name),
+		        h->role == CERT_NODE ? SHELL_LINE("raftctl", "member", "remove",
+		                                          shell_before_name(h->name), h->name)
+		                             : SHELL_LINE("raftctl", "cert", "revoke",
+		                                          shell_before_name(h->name), h->name),
 		        "warning: host %s has already joined with this token, and stays in the "
 		        "cluster. To remove it",
 		        h->name);

@@ -111,18 +111,18 @@ static void add_target(struct shell_line *command, const struct connection_targe
 
 struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command)
 {
-	struct shell_line reordered;
+	struct shell_line reordered = SHELL_LINE("raftctl");
+	const size_t program_len = strlen(reordered.text);
 
 	if (ctl->shell != NULL) /* inside `raftctl shell`, the cluster is already selected */
 		return command;
-	if (!text_has_prefix(command.text, "raftctl ") || strstr(command.text, " -- ") == NULL) {
+	if (!text_has_prefix(command.text, reordered.text) || strstr(command.text, " -- ") == NULL) {
 		add_target(&command, &ctl->args.target);
 		return command;
 	}
 	/* No option may follow "--", so the options go in front of the command's name. */
-	reordered = SHELL_LINE("raftctl");
 	add_target(&reordered, &ctl->args.target);
-	shell_line_add_syntax(&reordered, command.text + strlen("raftctl"));
+	shell_line_add_syntax(&reordered, command.text + program_len);
 	return reordered;
 }
 

@@ -101,7 +101,7 @@ static int find_command(const struct parse *p)
 	return 0;
 }
 
-/* Get the value of the option `o` in argv[*i]. That is `joined`, which is the rest of that word, or else the next word. */
+/* Get the value of the option `o` in argv[*i]. That is `joined`, the rest of that word, or else the next word. */
 static int get_option_value(const struct parse *p, int *i, const struct ctl_option *o,
                             const char *joined, const char **value)
 {

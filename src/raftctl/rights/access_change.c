@@ -172,8 +172,8 @@ static int confirm_change(const struct rights *r, const struct change *c)
 		return confirm_reset(r, c->path);
 	if (c->level == ACCESS_WRITE)
 		return confirm_grant(r, &c->who, c->path);
-	/* The name of a missing directory may be mistyped, and then the intended directory stays accessible. This is only a
-	 * warning, because scripts protect a directory before they fill it. */
+	/* The name of a missing directory may be mistyped, and then the intended directory stays accessible. This is
+	 * only a warning, because scripts protect a directory before they fill it. */
 	if (c->how == FS_ACCESS_REVOKE && c->was_missing && inherited != NULL &&
 	    inherited->level != ACCESS_NONE)
 		ctl_warn(r->ctl,

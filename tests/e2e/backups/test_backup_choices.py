@@ -149,7 +149,8 @@ def test_backups_on_refuses_what_fails_at_night_and_says_what_it_drops(env):
         check(code == 1 and "delete the oldest 2 of this host's 3 backups" in said, f"exit code {code}: {said}")
         equal((a.data / "backups.json").read_text(), before, "the settings")
         check("will " not in a.ctl("backups", "on", "--backup-keep", 3, "--encrypt-to", first), "a notice although nothing is dropped")
-        says(a.ctl("backups", "on", "--encrypt-to", new_key(env, "third")[1], "--yes"), f"the key {first} will not be able to decrypt new backups")
+        says(a.ctl("backups", "on", "--encrypt-to", new_key(env, "third")[1], "--yes"),
+             f"the key {first} will not be able to decrypt new backups")
         code, said = on_terminal(env, b"[y/N]", b"n", "--data-dir", a.data, "backups", "on", "--backup-keep", 1, "--yes")
         equal(code, 0, f"exit code after {said}")
         equal(json.loads((a.data / "backups.json").read_text())["keep"], 1, "the setting")

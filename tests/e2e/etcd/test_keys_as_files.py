@@ -191,7 +191,7 @@ def test_the_history_has_every_key(env):
         ctl("snapshot create file")
         etcd.put(b"/app/db", b"db")  # moves /app into the new table
         ctl("snapshot create moved")
-        ctl("revert --to file")
+        ctl("revert --to file --yes")
         equal((everything(etcd), (m / "app").read_bytes()), ({b"/app": b"beside"}, b"beside"), "keys before the move")
         ctl("revert app --to moved")
         equal(everything(etcd), {b"/app": b"beside", b"/app/db": b"db"}, "keys after the move")
@@ -211,7 +211,7 @@ def test_the_history_has_every_key(env):
         equal([rights(m / path)[0] for path in ("app", "app/db", ".raft/keys/%2Fapp%2F")], [0o700, 0o600, 0o600], "modes")
         equal(sorted(pair(event["kv"]) for event in watch.events(6)[3:]), etcd.get(**prefix(b"/app/")), "the events of the undo")
 
-        ctl("revert --to empty")
+        ctl("revert --to empty --yes")
         equal(everything(etcd), {}, "the keys after a revert")
         ctl("revert --to full")
         (m / "registry/pods/notes.txt").touch()

@@ -43,7 +43,8 @@ def test_clones_of_a_host_that_only_mounts_work_together(env):
             one.ctl("leave", "--clone", "--yes")
             wait_for(lambda: mounts_of_web() == ["ok"], 15, "one mount in the status")
             two.ctl("set", "color", "red")
-            check("also affects its templates and clones" in two.ctl("leave", "--yes"), "the last clone revokes the template's certificate silently")
+            check("also affects its templates and clones" in two.ctl("leave", "--yes"),
+                  "the last clone revokes the template's certificate silently")
 
 
 @limit(90)

@@ -56,7 +56,8 @@ def check_leave_names_what_it_breaks(host):
         os.setxattr(job.fileno(), "user.raft.owner", b"open")
         expect(host.ctl("leave", "--dry-run"), "survives no more failures: 2 of 2", TWO_VOTERS, "has 1 connection$",
                rf"programs .*\(pid {os.getpid()}\)", f"locks .*: {host / 'job'}", f"mount owns, .*: {host / 'job'}")
-        equal(on_terminal(host, [program("raftctl"), "--data-dir", host.data, "leave"], b"n")[0], 1, "exit code of a leave that was not confirmed")
+        code, _ = on_terminal(host, [program("raftctl"), "--data-dir", host.data, "leave"], b"n")
+        equal(code, 1, "exit code of a leave that was not confirmed")
         os.fstat(job.fileno())
     equal(host.members(), {1: "voter", 2: "voter", 3: "voter"}, "members")
 

@@ -40,7 +40,8 @@ def test_a_program_keeps_its_own_options(env):
         ctl, echo = cluster.ctl, ("printf", "%s,", "-n", "--", "--json", "-h")
         for words in ("lock", "run", "key"), ("lock", "run", "--", "-key"), ("hold", "held", "-5"), ("hold", "held", "--", "-v"):
             equal(ctl(*words, "--", *echo).stdout, b"-n,--,--json,-h,", f"the arguments of the program after {words}")
-        equal(ctl("hold", "held", "--", "-v", "--", program("raftctl"), "--cluster", cluster.toml, "get", "held").stdout, b"-v", "the value")
+        get = program("raftctl"), "--cluster", cluster.toml, "get", "held"
+        equal(ctl("hold", "held", "--", "-v", "--", *get).stdout, b"-v", "the value")
         index = json.loads(ctl("set", "watched", "1", "--json").stdout)["index"]
         equal(ctl("watch", "watched", "--from", index, "--count", 1, "--exec", "printf %s -n").stdout, b"-n", "the output of --exec")
 

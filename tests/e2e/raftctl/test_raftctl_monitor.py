@@ -101,6 +101,11 @@ def test_the_monitor_at_80x24_and_200x50_and_in_between(env):
                     break
                 t.keys("n")
                 t.expect("q quit")
+            t.keys("Enter")  # an empty answer is no
+            t.expect("q quit")
+            t.keys("t")
+            t.expect(f"leadership to node {other}")
+            equal(c.leader_now(), new, "the leader after an empty answer")
             t.keys("y")
             t.expect(rf"node {other} leads in term", 15)
             t.keys("s")

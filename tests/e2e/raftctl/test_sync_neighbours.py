@@ -73,7 +73,7 @@ def test_the_directories_of_the_user_keep_their_modes(env):
             path.chmod(0o700)
         host.once()
         equal([(host.dir / p).stat().st_mode & 0o777 for p in ("open", "open/secret", "closed")], [0o755, 0o600, 0o700], "the modes")
-        deploy(cluster, {"conf": ""})
+        deploy(cluster, {"conf": ""}, "--yes")
         host.once()
         equal(sorted(p.name for p in host.dir.rglob("*")), ["closed", "conf", "open"], "the names")
 

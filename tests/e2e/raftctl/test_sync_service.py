@@ -239,7 +239,7 @@ def test_a_destroyed_directory_with_rights_leaves_no_copy(env):
         cluster.ctl("access", "grant", "web", "read", "app")
         cluster.ctl("access", "revoke", "web", "app/closed")
         says(host.once(code=4), "does not have read access to /app/closed")
-        cluster.ctl("delete", "-r", "app/closed")
+        cluster.ctl("delete", "-r", "app/closed", "--yes")
         host.start().wait_said("has passed")
         cluster.ctl("set", "app/password", "secret-one")
         host.wait_files(conf="good", password="secret-one")
