@@ -38,7 +38,8 @@ def after_recovery(env):
         recover_without_the_last_change(cluster)
         yield from lines("nodes 2 and 3 are down", {2: "silent", 3: "silent"}, "split close absent")
         cluster.start(2)
-        yield from lines("node 2 has returned", {2: "unmerged", 3: "silent"}, "split close 2", "split close 3", "split close --discard")
+        yield from lines("node 2 has returned", {2: "unmerged", 3: "silent"}, "split close 2 --yes", "split close 3 --yes",
+                         "split close --discard --yes")
         yield from lines("the split is closed", {})
 
 

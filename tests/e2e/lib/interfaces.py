@@ -174,9 +174,9 @@ HOST_COMMANDS = """
     revert app --to then --force --skip-missing
     snapshot list
     history set --keep 90d --bytes 1G
-    history metadata app
+    history metadata app --yes
     history
-    history off app
+    history off app --yes
     history on app
     history inherit app
     cert create service --group db --role client --out service
@@ -340,8 +340,8 @@ STANDBY_COMMANDS = """
     prefer --none
     drill
     takeover --yes-i-may-lose-data
-    switchover d
-    switchover a
+    switchover d --yes
+    switchover a --yes
 """
 
 # The same after the voter is lost.
@@ -420,6 +420,8 @@ def commands_and_options(env):
     for words in [["raftd"], ["raftfs"], ["raftctl"]] + [["raftctl", command] for command in commands]:
         yield f"command {' '.join(words)}"
         options = re.findall(r"^  (--?[a-z][a-z-]*)", help_of(*words), re.M)
+        if len(words) == 2 and "--yes" not in options and help_of(*words, "--yes"):  # accepted, although the command asks nothing
+            options.append("--yes")
         for option in options:
             if len(words) == 1 or option not in ("--cluster", "--endpoint", "--cert", "--timeout", "--json"):
                 yield f"option {' '.join(words)} {option}"
@@ -484,12 +486,13 @@ def command_results(env, cluster):
                     yield f"exit {row}: {done.returncode}"
             errno_of(locked.close)  # may fail, because its lock was broken
 
-    def find_calm_status():
+    def find_calm_status(row):
         """The nodes show a lost lock until the mount's next keep-alive."""
-        status = json.loads(cluster.ctl("status", "--json", code=None).stdout)
+        status = json.loads(cluster.ctl(*row.split(), "--json", code=None).stdout)
         return not any(shown.get("open_lost_locks") for shown in status.get("mounts", [])) and status
-    status = wait_for(find_calm_status, 30, "a status without the broken lock", 0.2)
-    yield from (f"json status: {field}" for field in fields_of(status))
+    for row in ("status", "status --raft"):
+        status = wait_for(lambda: find_calm_status(row), 30, "a status without the broken lock", 0.2)
+        yield from (f"json {row}: {field}" for field in fields_of(status))
 
 
 def mount_files(mount, node_runs=True):

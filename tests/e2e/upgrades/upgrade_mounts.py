@@ -8,9 +8,9 @@ from handover_scenarios import move_without_a_quorum, outlast_two_handovers
 from handovers import hand_over, raftfs_of, status_of, take_over
 from harness import Mount, check, equal, limit, text_of, wait_for
 from lock_checks import try_flock, try_lockf
-from releases import number_of_today, programs_in, programs_of, release
+from releases import LAST_RELEASE, RELEASES, number_of_today, programs_in, programs_of, release
 
-LAST, OLDER = "1.3.0", "1.2.0"
+LAST, OLDER = LAST_RELEASE, RELEASES[-2]
 NOT_TAKEN = 5
 
 
