@@ -1,5 +1,6 @@
 /* Reads the command line of raftfs, and contains the text of --help. */
 #include "options.h"
+#include "../src/base/option_value.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -225,7 +226,8 @@ int options_parse(struct mount_options *o, int argc, char *const argv[], bool is
 	opterr = 0;
 	optind = 0; /* tests parse more than once */
 	while (rc == 0 && (which = getopt_long(argc, argv, ":fo:", long_options, NULL)) != -1)
-		rc = parse_option(o, which, current_option(argv, letter), err);
+		rc = getopt_took_option(argv) ? parse_option(o, ':', argv[optind - 2], err)
+		                              : parse_option(o, which, current_option(argv, letter), err);
 	if (rc == 0)
 		rc = parse_mountpoint(o, argc - optind, argv + optind, err);
 	return rc == 0 ? options_finish(o, is_root, err) : rc;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <uv.h>
+#include "../base/option_value.h"
 #include "../base/process/inherited.h"
 #include "../base/network/listen.h"
 #include "../base/log.h"
@@ -173,6 +174,8 @@ static int parse_args(int argc, char **argv, struct args *a)
 	int o;
 
 	while ((o = getopt_long(argc, argv, "", options, NULL)) != -1) {
+		if (getopt_took_option(argv))
+			return usage_error("this option needs a value", argv[optind - 2]);
 		switch (o) {
 		case 'c': a->cluster = optarg; break;
 		case 'd': a->data_dir = path_expand_argument(optarg); break;

@@ -62,6 +62,11 @@ static int explain_error(int code, const char *key, const char *path, struct rfs
 		(void)rfs_err_set(err, code, "%s is not a directory", whole);
 	else if (code == -EACCES)
 		(void)rfs_err_set(err, code, "this host does not have read access to /%s", whole);
+	else if (code == RFS_EVERSION)
+		(void)rfs_err_set(err, code,
+		                  "cannot read %s: this release does not support the cluster's "
+		                  "protocol version. Run 'raftctl doctor'",
+		                  whole);
 	else if (code == -EAGAIN)
 		(void)rfs_err_set(err, code, "%s changes faster than it can be read", whole);
 	else if (code == -E2BIG)

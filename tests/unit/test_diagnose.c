@@ -30,6 +30,7 @@ static void set_nodes(const char *states)
 	                         .n_members = NODES,
 	                         .uptime_ms = 99000,
 	                         .version = RAFTFS_VERSION,
+	                         .protocol_version = FS_VERSION_MAX,
 	                         .backup.enabled_s = 1,
 	                         .leader_id = leader != NULL ? (raft_id)(leader - states) + 1 : 0};
 
@@ -491,6 +492,29 @@ START_TEST(test_only_whole_lines_of_the_status_of_a_mount_count)
 	ASSERT(report.n_problems == 0 && report.n_warnings == 0 && !says("saved copy"));
 	set_mount_status("leader: none");
 	expect_one_problem("cannot reach a leader", ".raft/status");
+}
+END_TEST
+
+START_TEST(test_old_nodes_are_named_and_never_taken_for_hung)
+{
+	set_nodes("rrr");
+	own->lock.is_held = true;
+	for (size_t i = 0; i < NODES; i++)
+		(void)rfs_err_set(&survey.nodes[i].err, RFS_EVERSION, "runs an old release");
+	expect_one_problem("runs an old release", "raftctl upgrade --help");
+
+	set_nodes("+L+");
+	for (size_t i = 0; i < NODES; i++) {
+		survey.nodes[i].status.protocol_version = FS_VERSION_MIN - 1;
+		SET_TEXT(survey.nodes[i].status.version, FS_RELEASE_MIN);
+	}
+	expect_one_problem("still uses protocol version 8", "raftctl upgrade --help");
+
+	set_nodes("rL+");
+	own->lock.is_held = true;
+	(void)rfs_err_set(&survey.nodes[0].err, RFS_EVERSION, "runs an old release");
+	run();
+	ASSERT(says("runs an old release") && !says("is hung") && !says("upgrade --help"));
 }
 END_TEST
 
@@ -1108,6 +1132,7 @@ int main(void)
 	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
 	tcase_add_test(tc, test_a_learner_ahead_of_rolled_back_voters_is_recovered);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
+	tcase_add_test(tc, test_old_nodes_are_named_and_never_taken_for_hung);
 	tcase_add_test(tc, test_only_whole_lines_of_the_status_of_a_mount_count);
 	tcase_add_test(tc, test_a_clock_offset_is_shown_then_a_warning_then_a_problem);
 	tcase_add_test(tc, test_only_a_node_that_can_lead_skews_file_times);

@@ -65,7 +65,8 @@ START_TEST(test_a_value_may_begin_with_a_dash)
 	ck_assert_str_eq(args.operands[1], "-");
 	ck_assert_int_eq(PARSE("set", "k", "--", "-h"), 0);
 	ck_assert(!args.help);
-	ck_assert_int_eq(PARSE("set", "k", "-h"), 0);
+	ck_assert_int_eq(PARSE("set", "k", "-h"), -EINVAL);
+	ck_assert_int_eq(PARSE("lock", "run", "-h"), 0);
 	ck_assert(args.help);
 	ck_assert_int_eq(PARSE("set", "--json", "--", "--cluster", "--json"), 0);
 	ck_assert_str_eq(args.operands[0], "--cluster");

@@ -78,6 +78,8 @@ bool diagnose_announced_address(struct diagnosis *d);
 /* diagnose_node.c. Report that a signal such as SIGSTOP has suspended the node, with advice. */
 void diagnose_paused_node(struct diagnosis *d, const struct node_facts *node);
 
+/* diagnose_versions.c. Report a cluster that is too old for this release, and return whether it is. */
+bool diagnose_old_cluster(struct diagnosis *d);
 /* diagnose_fence.c. Check whether a node of this host, or every node that this host reaches, has stopped serving
  * because another side of a split won. If so, report that with advice, and return true. */
 bool diagnose_fence(struct diagnosis *d);

@@ -427,7 +427,7 @@ void diagnose_membership(struct diagnosis *d)
 	bool is_stopped = f->has_record && f->host.foreground && !f->is_supervised;
 	bool has_moved = f->n_nodes > 0 && f->nodes[0].lacks_address;
 
-	d->explains_all = diagnose_fence(d);
+	d->explains_all = diagnose_old_cluster(d) || diagnose_fence(d);
 	if (d->explains_all)
 		return;
 	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++) {

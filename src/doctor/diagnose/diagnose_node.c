@@ -246,13 +246,14 @@ static void report_stopped_node(struct diagnosis *d, const struct node_facts *no
 		advise_node_start(d, node);
 }
 
-/* Whether raftctl was able to query the status of node `id`. It was not if the node rejected raftctl's own certificate.
- * The missing response then says nothing about the node's health. */
+/* Whether raftctl was able to query the status of node `id`. It was not if the node rejected raftctl's certificate or
+ * release. The missing response then says nothing about the node's health. */
 static bool was_asked(const struct facts *f, raft_id id)
 {
 	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++)
 		if (f->survey->nodes[i].at.id == id)
-			return f->survey->nodes[i].err.code != RFS_EIDENTITY;
+			return f->survey->nodes[i].err.code != RFS_EIDENTITY &&
+			       f->survey->nodes[i].err.code != RFS_EVERSION;
 	return false;
 }
 

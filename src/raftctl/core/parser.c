@@ -218,6 +218,15 @@ static int parse_long_option(const struct parse *p, int *i)
 	return rc != 0 ? rc : set_common_option(p, o, value);
 }
 
+/* `set KEY "$VALUE"` must not print the help and succeed if that value is -h. */
+static bool may_be_value(const struct parse *p)
+{
+	const struct ctl_command *c = p->a->command;
+
+	return c != NULL && p->a->n_operands > (c->subcommands != NULL ? 1u : 0u) &&
+	       p->a->n_operands < c->operands_max;
+}
+
 /* Parse a word such as -y, -ry or -pn3. An option with a value ends the letters. */
 static int parse_letters(const struct parse *p, int *i)
 {
@@ -225,6 +234,11 @@ static int parse_letters(const struct parse *p, int *i)
 	int rc = 0;
 
 	if (strcmp(arg, "-h") == 0) {
+		if (may_be_value(p))
+			return rfs_err_set(p->err, -EINVAL,
+			                   "%s: for help, write -h before the arguments. If it is a "
+			                   "name or a value, write -- before it",
+			                   p->a->command->name);
 		p->a->help = p->a->brief_help = true;
 		return 0;
 	}

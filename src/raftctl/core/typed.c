@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/files.h"
+#include "../../base/text.h"
 
 #define WRAPPERS_MAX 16u
 
@@ -63,6 +64,12 @@ static bool is_wrapper(const struct process *p)
 	return is_among(p->name, names);
 }
 
+/* Whether the option `word` passes a command to the shell. fish also takes that command in the same word. */
+static bool passes_command(const char *word)
+{
+	return text_has_prefix(word, "-c") || text_has_prefix(word, "--command");
+}
+
 /* Whether the shell was started with options only, that is, without a script or a command for -c. */
 static bool has_only_options(const struct process *shell)
 {
@@ -73,7 +80,7 @@ static bool has_only_options(const struct process *shell)
 	bool is_value = false;
 
 	for (size_t i = strlen(words) + 1; i < n; i += strlen(words + i) + 1) {
-		if (!is_value && words[i] != '-' && words[i] != '+')
+		if (!is_value && ((words[i] != '-' && words[i] != '+') || passes_command(words + i)))
 			return false;
 		is_value = !is_value && is_among(words + i, with_value);
 	}

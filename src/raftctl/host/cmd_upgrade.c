@@ -56,6 +56,8 @@ static const char details[] =
         "\n"
         "Nothing is changed, even with --force, if the installed raftd or raftfs cannot start,\n"
         "or if a running node is older than release 1.3.0 or is pinned below protocol version 9.\n"
+        "Then first upgrade all hosts to 1.3.0, and remove protocol_version_max. Or stop the\n"
+        "mounts and nodes of all hosts, remove that setting, and run this command with --force.\n"
         "\n"
         "A mount cannot hand over if its kernel options, such as ro or acl, have changed. The\n"
         "command then remounts, and programs lose their open files. It first waits for up to\n"

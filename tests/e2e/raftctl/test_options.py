@@ -35,6 +35,12 @@ def test_a_short_option_is_never_a_name(env):
         ctl("get", "--", "-n/a", code=1)
 
 
+def test_raftd_and_raftfs_take_no_option_for_a_value(env):
+    for name, *words in ("raftd", "--id", 1, "--data-dir", "--rebuild"), ("raftfs", env.dir, "--cluster", "-f"):
+        done = run([program(name), *words], env.dir)
+        check(done.returncode != 0 and "needs a value" in text_of(done) and words[-2] in text_of(done), f"{name}: {text_of(done)}")
+
+
 def test_a_program_keeps_its_own_options(env):
     with env.cluster(1) as cluster:
         ctl, echo = cluster.ctl, ("printf", "%s,", "-n", "--", "--json", "-h")

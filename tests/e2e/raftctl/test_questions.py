@@ -14,7 +14,7 @@ from terminals import Terminal, on_terminal, showing
 QUESTION = r"\[y/N\] "
 # The ways in which a script gets a terminal.
 SCRIPTS = ("exec {}", "set -m; {}; exit $?", "exec timeout 60 {}", "bash --norc -ic '{}; exit $?'", "script -qec 'exec {}' /dev/null",
-           "echo '{} </dev/tty' | sh")
+           "echo '{} </dev/tty' | sh", "fish --command='{}; exit $status'")
 # Each line needs confirmation in the cluster of prepare(), also after the lines before it have run.
 NEED_CONFIRMATION = (
     "backup {dir}/precious",

@@ -51,6 +51,13 @@ def refuse_and_then_upgrade_all_at_once(env, *pinned):
         check_clients_are_refused(env, with_pin, NAMES_PIN)
         check_clients_are_refused(env, cluster.toml, NAMES_VERSION)
 
+        check_refused(env, ["raftctl", "--cluster", cluster.toml, "doctor"], NAMES_VERSION)
+        with release(LAST_RELEASE):
+            old_mount = cluster.mount("old")
+        check_refused(env, ["raftfs", old_mount.path, "--take-over"], NAMES_VERSION)
+        equal((old_mount / "color").read_text(), "blue", "the key in the mount that was not taken over")
+        old_mount.stop()
+
         cluster.stop(3)
         with unchanged([cluster.data(3)], "a refused raftd"):
             check_refused(env, ["raftd", "--cluster", with_pin, "--id", 3], NAMES_PIN)
