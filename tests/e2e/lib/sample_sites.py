@@ -46,7 +46,7 @@ def merge(args, host):
     equal(run([program("raftctl"), *args, "--dry-run"], host.directory, 40).returncode, 0, "exit code of a dry run")
     equal(files_in(host / "site"), {**COMMON, **AT_NEW_SITE}, "the files before the merge")
     for attempt in ("the merge", "a repeated merge"):
-        done = run([program("raftctl"), *args], host.directory, 40)
+        done = run([program("raftctl"), *args, "--yes"], host.directory, 40)
         check(done.returncode == 1 and "site/conflict" in text_of(done), f"{attempt} did not report the conflict: {text_of(done)}")
         equal(files_in(host / "site"), MERGED, f"the files after {attempt}")
     equal((host / "site/new/large").stat().st_mode & 0o777, 0o600, "the mode of a merged file")

@@ -113,7 +113,7 @@ def roll_back(cluster, manifest):
     cluster.start()
     cluster.wait_ready()
     for host, step in zip(hosts_of(cluster, manifest)[1:3], ("exec", "health")):
-        deploy(cluster, {"conf": f"bad-{step}"})
+        deploy(cluster, {"conf": f"bad-{step}"}, "--yes")
         with start_host(host):
             host.wait_step("exec good")
             wait_for(lambda name=host.name: results_of(cluster)[name] == "failed", 30, f"{host.name} to report its failure", every=0.1)
@@ -169,6 +169,6 @@ def heal_broken(cluster, manifest):
         with broken.start():
             wait_for(lambda: known_fields(rollout_of(cluster), manifest["running"]) == manifest["running"], 30,
                      f"the rollout to be {json.dumps(manifest['running'])}", every=0.1)
-            deploy(cluster, {"conf": "cure"}, "--wait")
+            deploy(cluster, {"conf": "cure"}, "--wait", "--yes")
             check_files(hosts, {"conf": "cure"}, "after a version has healed the service")
             equal(spared.steps(), steps_of_test("cure"), "all commands that the other host ran")
