@@ -31,7 +31,7 @@ struct dir_list {
 		/* The inode of the directory that contains this file. It is set only in lists that mix the files of
 		 * several directories. */
 		uint64_t parent;
-	} * at; /* sorted by name */
+	} *at; /* sorted by name */
 	size_t n, cap;
 	size_t n_ahead; /* cluster_list_next_ahead() has handled the entries before this index */
 };

@@ -171,10 +171,11 @@ int cluster_explain(struct cluster *c, const char *key, int code, bool is_change
 	if (cluster_is_unanswered(code))
 		return explain_timeout_safely(c, key, code, is_change, f);
 	if (code == -EOPNOTSUPP)
-		return failure_set(f, code,
-		                   "%s: the cluster does not support this command. Upgrade all nodes, "
-		                   "and remove protocol_version_max from their cluster files",
-		                   key);
+		return failure_set(
+		        f, code,
+		        "%s: the cluster does not support this command. Upgrade all nodes, "
+		        "and remove protocol_version_max from their cluster files",
+		        key);
 	if (code == -ENOTDIR)
 		return explain_not_directory(c, key, is_change, f);
 	if (c->client != NULL)

@@ -13,7 +13,7 @@ struct lock_list {
 		char *key;
 		/* Who requested the lock, encoded. lock_list_who() decodes it. */
 		struct buf who;
-	} * at; /* sorted by inode */
+	} *at; /* sorted by inode */
 	size_t n, cap, nameless;
 };
 

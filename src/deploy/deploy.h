@@ -79,7 +79,7 @@ struct deploy_rollouts {
 		 * either did not exist, or was empty and had not been loaded by any host. */
 		bool is_first;
 		bool has_begun;
-	} * dirs;
+	} *dirs;
 	size_t n_up;          /* the running hosts, summed over these directories */
 	const char *obstacle; /* why the deployment must not be undone, or NULL */
 };

@@ -137,7 +137,8 @@ void fs_op_drop_strings(struct fs_op *op);
 
 struct fs_op_row {
 	const char *name; /* the operation's name in messages and statistics */
-	uint32_t version; /* the protocol version that added the operation; at least FS_VERSION_MIN */
+	uint32_t
+	        version; /* the protocol version that added the operation; at least FS_VERSION_MIN */
 	enum fs_op_by by;
 	enum fs_right right;
 	uint32_t traits; /* a set of enum fs_op_trait */

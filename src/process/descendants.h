@@ -10,7 +10,7 @@
 struct descendants {
 	struct descendant {
 		pid_t pid, parent;
-	} * at; /* parents before their children; the caller frees the array */
+	} *at; /* parents before their children; the caller frees the array */
 	size_t n, cap;
 };
 

@@ -12,7 +12,7 @@
 #define LAST_LINE  "\nend\n"
 
 #define MEMBER(name)                                                                               \
-#name " ", offsetof(struct sync_report, name), sizeof((struct sync_report){0}.name)
+	#name " ", offsetof(struct sync_report, name), sizeof((struct sync_report){0}.name)
 
 /* The lines of a report. Each line begins with the name of a member of struct sync_report. */
 static const struct line {

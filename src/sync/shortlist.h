@@ -25,7 +25,7 @@ struct sync_shortlist {
 		/* The listed host might hold an update slot, or a version recently failed on it. If its status report
 		 * is missing, no other host may take a slot. */
 		bool is_needed;
-	} * at;
+	} *at;
 	size_t n, cap;
 
 	/* The inode number and the version of the file .shortlist; 0: the file is missing. */

@@ -18,7 +18,7 @@ struct search {
 	struct search_dir {
 		char *path;
 		uint64_t ino;
-	} * dirs;
+	} *dirs;
 	size_t n, cap;
 	bool has_skipped; /* a directory was skipped because it has too many entries */
 };

@@ -51,7 +51,7 @@ static struct {
 	bool failed;
 	char history[HISTORY][160];
 	uint64_t counts[VARIANTS];
-} * report;
+} *report;
 
 uint64_t op_number;
 

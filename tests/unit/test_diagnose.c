@@ -294,11 +294,14 @@ START_TEST(test_a_recovery_counts_the_voters_that_only_its_own_node_knows)
 
 	set_nodes("-s+");
 	survey.nodes[2].status.members[1].learner = true;
-	ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&survey), 1, &(struct rfs_err){0}), 0);
-	ck_assert_int_eq(refusal_of_offline_recovery(survey_derive_reports(&survey), 1, voters, 3, &(struct rfs_err){0}),
+	ck_assert_int_eq(
+	        refusal_of_recovery(survey_derive_reports(&survey), 1, &(struct rfs_err){0}), 0);
+	ck_assert_int_eq(refusal_of_offline_recovery(survey_derive_reports(&survey), 1, voters, 3,
+	                                             &(struct rfs_err){0}),
 	                 -EBUSY);
 	set_nodes("-sc");
-	ck_assert_int_eq(refusal_of_offline_recovery(survey_derive_reports(&survey), 1, voters, 3, &(struct rfs_err){0}),
+	ck_assert_int_eq(refusal_of_offline_recovery(survey_derive_reports(&survey), 1, voters, 3,
+	                                             &(struct rfs_err){0}),
 	                 0);
 }
 END_TEST
@@ -312,7 +315,8 @@ START_TEST(test_a_node_that_accepts_connections_is_not_lost)
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		set_nodes(rows[i].states);
-		ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&survey), 1, &(struct rfs_err){0}),
+		ck_assert_int_eq(refusal_of_recovery(survey_derive_reports(&survey), 1,
+		                                     &(struct rfs_err){0}),
 		                 rows[i].refusal);
 		run();
 		ASSERT(!says("raftctl recover"));

@@ -11,10 +11,7 @@ static struct survey survey;
 /* Nodes 1 to 3 are voters, and do not respond. Nodes 4 to 6 are standbys, and respond. */
 static void set_up(void)
 {
-	struct wire_status st = {.term = 1,
-	                         .last = 100,
-	                         .last_term = 1,
-	                         .n_members = 6};
+	struct wire_status st = {.term = 1, .last = 100, .last_term = 1, .n_members = 6};
 
 	survey.n = st.n_members;
 	survey.answered = true;
@@ -41,14 +38,16 @@ START_TEST(test_the_newest_intact_standby_takes_over)
 	struct rfs_err err = {0};
 	struct wire_admin ask;
 
-	ck_assert_uint_eq(standbys_plan_takeover(survey_derive_reports(&survey), &ask, &err)->at.id, 4);
+	ck_assert_uint_eq(standbys_plan_takeover(survey_derive_reports(&survey), &ask, &err)->at.id,
+	                  4);
 	status_of(5)->last++;
 	ck_assert_uint_eq(standbys_find_newest(survey_derive_reports(&survey))->at.id, 5);
 	status_of(6)->last_term++;
 	ck_assert_uint_eq(standbys_find_newest(survey_derive_reports(&survey))->at.id, 6);
 	status_of(6)->is_damaged = true;
 	survey.nodes[3].reachable = false;
-	ck_assert_uint_eq(standbys_plan_takeover(survey_derive_reports(&survey), &ask, &err)->at.id, 5);
+	ck_assert_uint_eq(standbys_plan_takeover(survey_derive_reports(&survey), &ask, &err)->at.id,
+	                  5);
 	ck_assert(ask.n_members == 2 && !wire_admin_names(&ask, 4));
 	status_of(5)->is_diverged = true;
 	ck_assert_ptr_null(standbys_plan_takeover(survey_derive_reports(&survey), &ask, &err));

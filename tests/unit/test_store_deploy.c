@@ -3,19 +3,10 @@
 #include "../../src/store/names/dentry.h"
 #include "past_kit.h"
 
-#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
-#define DIR(depth, name)                                                                           \
-	{                                                                                          \
-		FILE_STEP_PUT, FS_STR(name), depth, .mode = S_IFDIR | 0755                         \
-	}
-#define FILE_(depth, name, at)                                                                     \
-	{                                                                                          \
-		FILE_STEP_PUT, FS_STR(name), depth, S_IFREG, .ino = (at)                           \
-	}
-#define REMOVE(at, name)                                                                           \
-	{                                                                                          \
-		FILE_STEP_REMOVE, FS_STR(name), .depth = (at)                                      \
-	}
+#define N_OF(array)            (sizeof(array) / sizeof((array)[0]))
+#define DIR(depth, name)       {FILE_STEP_PUT, FS_STR(name), depth, .mode = S_IFDIR | 0755}
+#define FILE_(depth, name, at) {FILE_STEP_PUT, FS_STR(name), depth, S_IFREG, .ino = (at)}
+#define REMOVE(at, name)       {FILE_STEP_REMOVE, FS_STR(name), .depth = (at)}
 #define DEPLOY(...)                                                                                \
 	deploy((struct file_step[]){__VA_ARGS__}, N_OF(((struct file_step[]){__VA_ARGS__})))
 

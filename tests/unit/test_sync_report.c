@@ -65,7 +65,8 @@ END_TEST
 
 START_TEST(test_a_symptom_that_an_old_report_repeats_is_no_problem)
 {
-	struct sync_report r = {.health = SYNC_BROKEN, .symptom = "ssh has failed", .problem = "ssh has failed"};
+	struct sync_report r = {
+	        .health = SYNC_BROKEN, .symptom = "ssh has failed", .problem = "ssh has failed"};
 	struct buf text = {0};
 
 	sync_report_put(&text, &r);

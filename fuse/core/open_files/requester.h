@@ -10,7 +10,7 @@
 
 /* The user id for a request whose user cannot be determined. Such a request has no privileges, and `raftctl log` shows
  * no user for its changes. */
-#define REQUESTER_UNKNOWN ((uid_t)-1)
+#define REQUESTER_UNKNOWN ((uid_t) - 1)
 
 /* Returns the user and the group that caused `req`. The request must not have been answered yet. */
 struct requester requester_of(fuse_req_t req);

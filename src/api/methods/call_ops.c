@@ -232,7 +232,8 @@ static uint32_t choose_result_limit(const struct call *c)
 {
 	const struct calls *all = c->api->calls;
 	const size_t fraction = ETCD_RESULT_BYTES_MAX / (all->n_reserved_at_leader + 1);
-	const size_t bytes = MIN(ETCD_RESULT_BYTES_MAX, MAX(2 * estimate_result_bytes(all), fraction));
+	const size_t bytes =
+	        MIN(ETCD_RESULT_BYTES_MAX, MAX(2 * estimate_result_bytes(all), fraction));
 
 	return MAX(c->bytes_max, (uint32_t)bytes);
 }

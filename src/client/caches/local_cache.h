@@ -37,7 +37,8 @@ struct lease_counts local_cache_get_counts(const struct local_cache *lc);
 bool local_cache_answer(struct local_cache *lc, const struct fs_op *op, struct fs_result *res);
 /* Add the cache's fields to `q`, the message that carries the request `r` to node `to`. Call this each time `r` is
  * sent. */
-void local_cache_prepare(const struct local_cache *lc, struct client_req *r, struct wire_request *q);
+void local_cache_prepare(const struct local_cache *lc, struct client_req *r,
+                         struct wire_request *q);
 /* Update the cache from the reply to `r`. Call this before the request's callback runs. */
 void local_cache_take_reply(struct local_cache *lc, const struct client_req *r,
                             const struct wire_reply *reply);

@@ -395,7 +395,8 @@ static bool lacks_joint_majority(const struct survey *s)
 static bool is_election_impossible(const struct survey *s, const struct other_voters *all)
 {
 	return 2 * (all->voting - count_voters_ahead(s, &all->newest->status)) <= all->all ||
-	       all->newest->status.is_rolled_back || view_awaits_recovered_node(&all->newest->status.reports[0]);
+	       all->newest->status.is_rolled_back ||
+	       view_awaits_recovered_node(&all->newest->status.reports[0]);
 }
 
 /* Returns the standby that `raftctl takeover` would choose. Returns NULL if no takeover is possible, or if the log of

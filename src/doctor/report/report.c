@@ -134,8 +134,7 @@ static const char *word_condition(struct report *r, const struct condition *c)
 	switch (c->kind) {
 	case IF_NONE: break;
 #define CONDITION(kind, ...)                                                                       \
-	case kind:                                                                                 \
-		return format_line(r, __VA_ARGS__);
+	case kind: return format_line(r, __VA_ARGS__);
 #include "conditions.def"
 #undef CONDITION
 	}

@@ -11,7 +11,7 @@
 #include "../reading/gaps.h"
 
 #define UNDO_NOTHING_DONE "Nothing was changed"
-#define UNDO_SCRATCH      1 /* for undo_skip.why: the name is that of an editor's swap or lock file */
+#define UNDO_SCRATCH 1 /* for undo_skip.why: the name is that of an editor's swap or lock file */
 
 struct undo_options {
 	bool touches;       /* give the restored files the current time as their mtime */
@@ -90,7 +90,7 @@ struct undo {
 		/* Why undo skips this key: RFS_ENOTKEPT, RFS_EDESTROYED, UNDO_SCRATCH, or 0 if the file belongs to a
 		 * session or has a time to live. */
 		int why;
-	} * skips;
+	} *skips;
 	size_t n_skips, cap_skips;
 
 	/* ---- sending ---- */

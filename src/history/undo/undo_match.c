@@ -22,7 +22,7 @@ struct questions {
 		struct restore_verdict verdict;
 		uint64_t
 		        index; /* the log index at which a node compared the old file with the present one */
-	} * at;
+	} *at;
 	size_t n, cap;
 };
 

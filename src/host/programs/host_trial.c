@@ -131,7 +131,8 @@ static bool accepts_settings(const struct host *h, struct trial *t)
 	char file[PATH_MAX];
 
 	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
-	return run_succeeds(t, (char *[]){t->path, "--check", "--cluster", file, "--id", id.text, NULL});
+	return run_succeeds(
+	        t, (char *[]){t->path, "--check", "--cluster", file, "--id", id.text, NULL});
 }
 
 static int try_program(const struct host *h, enum host_program program, bool checks_settings,

@@ -314,7 +314,8 @@ static int check_cluster_file(const struct host *h, struct rfs_err *err)
 		err->code = -EIO;
 		return rfs_err_prefix(err, "nothing was changed");
 	}
-	if (pin == 0 || !host_has_node(h) || host_view_node(h, h->id, &view, &(struct rfs_err){0}) != 0 ||
+	if (pin == 0 || !host_has_node(h) ||
+	    host_view_node(h, h->id, &view, &(struct rfs_err){0}) != 0 ||
 	    view.cluster_version <= pin)
 		return 0;
 	return rfs_err_set(err, -EIO,

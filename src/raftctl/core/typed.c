@@ -80,7 +80,8 @@ static bool has_only_options(const struct process *shell)
 	bool is_value = false;
 
 	for (size_t i = strlen(words) + 1; i < n; i += strlen(words + i) + 1) {
-		if (!is_value && ((words[i] != '-' && words[i] != '+') || passes_command(words + i)))
+		if (!is_value &&
+		    ((words[i] != '-' && words[i] != '+') || passes_command(words + i)))
 			return false;
 		is_value = !is_value && is_among(words + i, with_value);
 	}

@@ -9,8 +9,8 @@
 
 #define SHARE_MS 1000u
 /* After this long without a leader, a node assumes that its list of members may be outdated. */
-#define SEARCH_MS          2000u
-#define ROUTES_MAX         (2u * RAFT_MEMBERS_MAX) /* a node also connects to nodes that are not members */
+#define SEARCH_MS  2000u
+#define ROUTES_MAX (2u * RAFT_MEMBERS_MAX) /* a node also connects to nodes that are not members */
 #define CONTACTS_MAX       RAFT_MEMBERS_MAX
 #define ADDRESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:[]%"
 
@@ -380,7 +380,8 @@ void addresses_share(struct addresses *as)
 		(void)copy_address(m->reached[m->n_reached++].address, rt->dialed);
 	}
 	for (const struct wire_address *a = m->reached; a < m->reached + m->n_reached; a++)
-		core_send(as->core, a->id, &(struct wire_message){.type = FRAME_ADDRESSES, .addresses = m});
+		core_send(as->core, a->id,
+		          &(struct wire_message){.type = FRAME_ADDRESSES, .addresses = m});
 }
 
 /* ---- the log ---- */

@@ -5,13 +5,14 @@
 
 #include "../../model/op.h"
 
-#define FS_VERSION_FIRST 1u /* of raftfs 0.1.0, and of each store until a log entry raises its version */
-#define FS_VERSION_0_2   3u
-#define FS_VERSION_0_3   4u
-#define FS_VERSION_0_4   5u
-#define FS_VERSION_1_0   6u
-#define FS_VERSION_1_1   7u
-#define FS_VERSION_1_2   8u
+#define FS_VERSION_FIRST                                                                           \
+	1u /* of raftfs 0.1.0, and of each store until a log entry raises its version */
+#define FS_VERSION_0_2 3u
+#define FS_VERSION_0_3 4u
+#define FS_VERSION_0_4 5u
+#define FS_VERSION_1_0 6u
+#define FS_VERSION_1_1 7u
+#define FS_VERSION_1_2 8u
 
 /* Like fs_op_fits(), for any protocol version. */
 bool older_op_fits(const struct fs_op *op, uint64_t version);
