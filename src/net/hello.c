@@ -18,8 +18,8 @@
 #define WRONG_NODE_PREFIX "this is node "
 
 #define TOO_OLD                                                                                    \
-	"runs a release before raftfs " FS_RELEASE_MIN ", or has a low protocol_version_max. Upgrade " \
-	"it, or remove that setting"
+	"runs a release before raftfs " FS_RELEASE_MIN ", or has a low protocol_version_max. See " \
+	"guide/upgrades.md"
 
 struct versions {
 	uint32_t min, max;

@@ -7,7 +7,8 @@
 
 /* Takes the cluster's protocol version, and FS_VERSION_MIN. */
 #define OLD_CLUSTER_FORMAT                                                                         \
-	"the cluster still uses protocol version %u, but this release needs %u. First upgrade "    \
-	"all nodes to raftfs " FS_RELEASE_MIN ", and remove protocol_version_max on all hosts"
+	"the cluster still uses protocol version %u, but this release needs %u. The version "      \
+	"rises when every member runs raftfs " FS_RELEASE_MIN " without protocol_version_max, so " \
+	"also start or remove absent members. See guide/upgrades.md"
 
 #endif

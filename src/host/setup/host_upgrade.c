@@ -275,7 +275,13 @@ static int find_old_hosts(const struct host *h, bool force, struct old_hosts *ho
 	old_hosts_add_mounts(hosts, s, &mounts, is_own_mount, &own);
 	*sees_all = mounts.is_known && !cluster_is_limited(c);
 	rc = old_hosts_check_nodes(s, err);
-	if (rc == 0 && !force)
+	if (rc != 0)
+		dialog_report(h->dialog,
+		              "the installed raftfs cannot work with this cluster, so backups and "
+		              "restarts fail on this host. Install raftfs " FS_RELEASE_MIN
+		              " here, and upgrade to that first. Or stop the mounts and nodes of "
+		              "all hosts, and run 'raftctl upgrade --force' on each");
+	else if (!force)
 		rc = old_hosts_check_mounts(&mounts, err);
 	free(mounts.at);
 	host_disconnect(h, c);
