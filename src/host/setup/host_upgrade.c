@@ -275,7 +275,13 @@ static int find_old_hosts(const struct host *h, bool force, struct old_hosts *ho
 	old_hosts_add_mounts(hosts, s, &mounts, is_own_mount, &own);
 	*sees_all = mounts.is_known && !cluster_is_limited(c);
 	rc = old_hosts_check_nodes(s, err);
-	if (rc == 0 && !force)
+	if (rc != 0)
+		dialog_report(h->dialog,
+		              "the installed raftfs cannot work with this cluster, so backups and "
+		              "restarts fail on this host. Install raftfs " FS_RELEASE_MIN
+		              " here, and upgrade to that first. Or stop the mounts and nodes of "
+		              "all hosts, and run 'raftctl upgrade --force' on each");
+	else if (!force)
 		rc = old_hosts_check_mounts(&mounts, err);
 	free(mounts.at);
 	host_disconnect(h, c);
@@ -314,7 +320,8 @@ static int check_cluster_file(const struct host *h, struct rfs_err *err)
 		err->code = -EIO;
 		return rfs_err_prefix(err, "nothing was changed");
 	}
-	if (pin == 0 || !host_has_node(h) || host_view_node(h, h->id, &view, &(struct rfs_err){0}) != 0 ||
+	if (pin == 0 || !host_has_node(h) ||
+	    host_view_node(h, h->id, &view, &(struct rfs_err){0}) != 0 ||
 	    view.cluster_version <= pin)
 		return 0;
 	return rfs_err_set(err, -EIO,
