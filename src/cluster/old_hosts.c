@@ -100,24 +100,30 @@ void old_hosts_free(struct old_hosts *o)
 	buf_free(&o->unknown.text);
 }
 
-/* A node of this release raises an old protocol version as soon as it has a majority, so only older nodes count. */
+/* Once the cluster uses FS_VERSION_MIN, it refuses an old node, so that node is no obstacle. A node of this release
+ * raises an old version as soon as it has a majority, so its version is none either. */
 int old_hosts_check_nodes(const struct survey *s, struct rfs_err *err)
 {
+	const struct survey_node *refusing = NULL;
 	uint32_t version = 0;
 	bool has_older_node = false;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (!n->reachable && !n->hidden && n->err.code == RFS_EVERSION)
-			return rfs_err_set(err, RFS_EVERSION, "node %llu: %s", ull(n->at.id),
-			                   n->err.msg);
-		if (!n->reachable)
-			continue;
-		has_older_node |= is_older_release(n->status.version);
-		version = (uint32_t)max_u64(version, n->status.protocol_version);
+		if (n->reachable) {
+			has_older_node |= is_older_release(n->status.version);
+			version = (uint32_t)max_u64(version, n->status.protocol_version);
+		} else if (!n->hidden && n->err.code == RFS_EVERSION) {
+			refusing = n;
+		}
 	}
-	if (!has_older_node || version >= FS_VERSION_MIN)
+	if (version >= FS_VERSION_MIN)
 		return 0;
-	return rfs_err_set(err, RFS_EVERSION, OLD_CLUSTER_FORMAT, version, FS_VERSION_MIN);
+	if (refusing != NULL)
+		return rfs_err_set(err, RFS_EVERSION, "node %llu: %s", ull(refusing->at.id),
+		                   refusing->err.msg);
+	if (has_older_node)
+		return rfs_err_set(err, RFS_EVERSION, OLD_CLUSTER_FORMAT, version, FS_VERSION_MIN);
+	return 0;
 }
 
 int old_hosts_check_mounts(const struct mount_list *mounts, struct rfs_err *err)

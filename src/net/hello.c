@@ -421,7 +421,7 @@ static void fail_with_refusal(struct net_conn *c, const struct wire_hello_reply 
 	struct rfs_err err;
 
 	if (r->code == RFS_EVERSION && r->version_known < WIRE_VERSION_MAX)
-		(void)rfs_err_set(&err, r->code, "%s: the node " TOO_OLD " (%s)", c->peer.name, r->text);
+		(void)rfs_err_set(&err, r->code, "%s: the node " TOO_OLD ". It says: %s", c->peer.name, r->text);
 	else
 		(void)rfs_err_set(&err, r->code, "%s: refused: %s", c->peer.name, r->text);
 	err.is_stranger = r->code == RFS_EIDENTITY &&

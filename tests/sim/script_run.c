@@ -174,7 +174,7 @@ static void run_step(struct process *p)
 
 	if (sp->step->is_retry && !sp->step_has_failed)
 		sp->step++;
-	switch (must_exit(sp) ? STEP_EXIT : sp->step->kind) {
+	switch ((enum step_kind)(must_exit(sp) ? STEP_EXIT : sp->step->kind)) {
 	case STEP_EXIT: continue_exit(sp); break;
 	case STEP_SYSCALL: start_syscall_step(sp); break;
 	case STEP_DUP:

@@ -51,7 +51,7 @@ static FILE *write_backup(struct kit *k)
 		ck_assert_uint_eq(fwrite(chunk.data, 1, chunk.len, f), chunk.len);
 	store_snapshot_close(snapshot);
 	buf_free(&chunk);
-	rewind(f);
+	ck_assert_int_eq(fseek(f, 0, SEEK_SET), 0);
 	return f;
 }
 

@@ -103,7 +103,7 @@ static int take_reply(struct mount *, fuse_req_t, int errnum, const void *, size
 static fuse_req_t new_request(void)
 {
 	reply = UNANSWERED;
-	return (fuse_req_t)(void *)&reply;
+	return (fuse_req_t)&reply;
 }
 
 static void start_unlink(void)

@@ -435,7 +435,7 @@ START_TEST(test_invalid_connections_cannot_flood_the_log)
 		ck_assert(raw_read(fd, &b, SIZE_MAX));
 		close(fd);
 	}
-	rewind(log);
+	ck_assert_int_eq(fseek(log, 0, SEEK_SET), 0);
 	while (fgets(line, sizeof(line), log) != NULL) {
 		ck_assert_ptr_nonnull(strstr(line, "connection from 127.0.0.1:"));
 		ck_assert_ptr_nonnull(strstr(line, "exceeds the limit of 8388608"));

@@ -1,7 +1,6 @@
 /* Compares the version of this raftctl with those of the nodes and of other hosts' mounts. */
 #include <string.h>
 #include "../../base/log.h"
-#include "../../client/health/view.h"
 #include "../../cluster/old_hosts.h"
 #include "advice.h"
 
@@ -63,9 +62,6 @@ bool diagnose_old_cluster(struct diagnosis *d)
 	struct rfs_err err = {0};
 
 	if (d->survey == NULL || old_hosts_check_nodes(d->survey, &err) == 0)
-		return false;
-	/* If the cluster works without an old node, the check of the ports names that node. */
-	if (d->has_quorum && view_members(d->survey)->protocol_version >= FS_VERSION_MIN)
 		return false;
 	report_add(d->report, FINDING_PROBLEM, "%s", err.msg);
 	report_explained(d->report, STEP_EXAMINE, SHELL_LITERAL("raftctl upgrade --help"),

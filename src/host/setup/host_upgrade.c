@@ -279,8 +279,8 @@ static int find_old_hosts(const struct host *h, bool force, struct old_hosts *ho
 		dialog_report(h->dialog,
 		              "the installed raftfs cannot work with this cluster, so backups and "
 		              "restarts fail on this host. Install raftfs " FS_RELEASE_MIN
-		              " here, and upgrade to that first. Or stop the mounts and nodes of "
-		              "all hosts, and run 'raftctl upgrade --force' on each");
+		              " here, and upgrade to that first. Or stop all hosts at once, as "
+		              "guide/upgrades.md describes");
 	else if (!force)
 		rc = old_hosts_check_mounts(&mounts, err);
 	free(mounts.at);
@@ -359,6 +359,8 @@ static int replace_programs(struct host *h, bool force, struct rfs_err *err)
 		return err->code;
 	host_backups_set_up(h, h->choices.backups);
 	host_sync_restart(h);
+	if (plan == PLAN_START) /* the host's services were stopped */
+		host_sync_start(h);
 	host_print_page(h);
 	return 0;
 }
