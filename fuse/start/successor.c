@@ -4,13 +4,16 @@
 #include "successor.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <stdnoreturn.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "predecessor.h"
 #include "handover_socket.h"
 #include "guardian.h"
+#include "../../src/base/process/inherited.h"
 #include "../daemon.h"
 #include "../memory_file.h"
 #include "../../src/base/clock.h"
@@ -161,6 +164,23 @@ static int check_unnamed_release(const struct program *p, struct rfs_err *err)
 	return 0;
 }
 
+/* Whether this process has a file of the mount at `mountpoint` open as a standard descriptor for writing. After the
+ * handover, it would wait for itself when it writes to that file or closes it. */
+static bool prints_into_mount(const char *mountpoint)
+{
+	struct statx mount, file;
+
+	if (statx(AT_FDCWD, mountpoint, AT_STATX_DONT_SYNC, 0, &mount) != 0)
+		return false;
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+		if ((fcntl(fd, F_GETFL) & O_ACCMODE) != O_RDONLY &&
+		    statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &file) == 0 &&
+		    file.stx_dev_major == mount.stx_dev_major &&
+		    file.stx_dev_minor == mount.stx_dev_minor)
+			return true;
+	return false;
+}
+
 int successor_find_mount(struct program *p)
 {
 	struct rfs_err err = {0};
@@ -178,6 +198,8 @@ int successor_find_mount(struct program *p)
 		           p->mountpoint, p->successor->offer.mountpoint);
 		return EXIT_NO_PREDECESSOR;
 	}
+	if (prints_into_mount(p->mountpoint))
+		return refuse(p, "the output of this command goes to a file in that mount");
 	if (p->successor->mount.release[0] == '\0' && check_unnamed_release(p, &err) != 0)
 		return refuse(p, err.msg);
 	p->inherited = &p->successor->mount;
@@ -286,6 +308,7 @@ static void take_over(struct program *p)
 
 	if (channel < 0)
 		give_up(p, "the other process has exited");
+	inherited_close(); /* some may be files in the mount, so the old process must still answer */
 	if (prepare_old_process(p, channel, &err) != 0 || load_state(p, channel, &state, &err) != 0)
 		give_up(p, err.msg);
 	if (daemon_is_abandoned())

@@ -58,6 +58,22 @@ def test_open_files_directories_and_locks_outlast_two_handovers(env):
     outlast_two_handovers(env, nullcontext())
 
 
+def test_a_successor_does_not_wait_for_its_own_files_in_the_mount(env):
+    with env.cluster(1) as c:
+        m = c.mount()
+        done = run(["sh", "-c", 'exec "$0" "$1" --take-over >>"$1/log" 2>&1', program("raftfs"), m.path], env.dir)
+        equal(done.returncode, NOT_TAKEN, "exit code of a successor that prints into the mount")
+        check("goes to a file in that mount" in (m / "log").read_text(), "the refusal does not name the cause")
+
+        script = 'exec 5>>"$1/log" && exec "$0" "$1" --take-over -f'
+        new = Proc("successor", ["sh", "-c", script, program("raftfs"), m.path], env.dir / "successor.log")
+        wait_for(lambda: "is mounted at" in new.said(), 20, "the successor to serve")
+        equal(m.proc.wait(5), 0, "exit code of the old process")
+        m.proc = new
+        held = [os.readlink(fd) for fd in Path(f"/proc/{new.pid}/fd").glob("5")]
+        check(str(m / "log") not in held, "the successor still has the file open, and would wait for itself to close it")
+
+
 class FalseSuccessor:
     """Performs the first steps of a handover (fuse/start/handover_socket.h)."""
 
