@@ -86,7 +86,9 @@ static int check_removals(const struct deploy *d)
 		                   "the tar file is empty, possibly because tar failed. To remove "
 		                   "all files in %s/, add --yes",
 		                   d->top->key);
-	plan_warn_of_removals(plan, d->top->key);
+	/* With --max-remove, the user has said how many removals are fine. An empty source is still suspect. */
+	if (d->max_removed == UINT64_MAX || d->n_wanted == 0)
+		plan_warn_of_removals(plan, d->top->key);
 	return 0;
 }
 

@@ -87,6 +87,17 @@ def test_the_undo_of_a_job_spares_a_removal_after_an_earlier_undo(env):
         check("app/b has changed since" in text_of(cluster.ctl("undo", "--job", number, code=1)), "the error does not name the file")
 
 
+def test_a_script_needs_no_confirmation_for_the_removals_that_it_allows(env):
+    with env.cluster(n=1) as cluster:
+        cluster.ctl("deploy", make_tree(env.dir / "all", {str(n): "old" for n in range(10)}), "app")
+        few, none = make_tree(env.dir / "few", {"0": "old"}), env.dir / "none"
+        none.mkdir()
+        cluster.ctl("deploy", few, "app", code=1)
+        cluster.ctl("deploy", few, "app", "--max-remove", "90%")
+        cluster.ctl("deploy", none, "app", "--max-remove", "100%", code=1)
+        equal(cluster.ctl("show").stdout, b"app/0: old\n", "the files")
+
+
 def test_max_remove_and_names_only(env):
     with env.cluster(n=1) as cluster:
         cluster.ctl("deploy", make_tree(env.dir / "all", {str(n): "old secret" for n in range(10)}), "app")

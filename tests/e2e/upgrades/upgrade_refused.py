@@ -100,6 +100,8 @@ def test_a_node_that_was_left_behind_learns_why_it_is_refused(env):
             cluster.ctl("set", "number", number)
         wait_for(lambda: re.search(NAMES_VERSION, cluster.nodes[1].said() + cluster.nodes[2].said()), 20, "a new node to log the refusal")
         wait_for(lambda: "protocol version" in cluster.nodes[3].said(), 20, "the old node to log the refusal")
+        said = text_of(run([program("raftctl"), "--cluster", cluster.toml, "doctor"], env.dir))
+        check(re.search(NAMES_VERSION, said) and "kill" not in said and "upgrade --help" not in said, f"doctor says: {said}")
         cluster.stop(3)
         cluster.start(3)
         cluster.wait_ready(30)
