@@ -178,7 +178,7 @@ const struct kept_plan kept_plans[] = {
          "$a sends a large entry to $_};"
          "the read has taken"},
         /* A firewall drops a connection whose round trips take a second. */
-        {"stuck_behind_queue", 2053, "plain,transfers=1,founders=2",
+        {"stuck_behind_queue", 2889, "plain,transfers=1,founders=2",
          "line $a: drops its open connections {$a leads, $a has a full line};"
          "connection to node $a:"},
         /* Jitter must not open the window of a slow link. */
