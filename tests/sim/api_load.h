@@ -112,7 +112,7 @@ struct sim_api {
 	raft_index seen; /* the highest revision in any answer */
 	/* For each node, the revision of the last put that its current process has acknowledged. */
 	raft_index acknowledged[SIM_NODES_MAX];
-	raft_index scrubbed; /* the last log entry that erased the stored replies (FS_OP_SCRUB) */
+	raft_index scrubbed;   /* the last log entry that erased the stored replies (FS_OP_SCRUB) */
 	unsigned fastest_rate; /* the highest clock rate of any leader so far, in permille */
 };
 

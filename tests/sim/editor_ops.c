@@ -223,7 +223,7 @@ static struct fs_op write_heartbeat(struct sim *s)
 
 struct fs_op editor_choose_change(struct sim *s)
 {
-	static struct fs_op (*const kinds[])(struct sim * s) = {
+	static struct fs_op (*const kinds[])(struct sim *s) = {
 	        change_content,    change_content,    change_content, change_content,
 	        change_attributes, change_attributes, add_name,       add_name,
 	        add_name,          add_name,          add_name,       add_name,

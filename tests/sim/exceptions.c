@@ -14,7 +14,8 @@ static const struct exception {
 	struct excuse *excuse;
 } exceptions[] = {
         {"anonymous", "certs rights_every_us", &excuse_RIGHTS_NEED_CERTIFICATES},
-        {"old_state", "certs witness standbys admin disaster transfers rollback fork forge recover clone",
+        {"old_state",
+         "certs witness standbys admin disaster transfers rollback fork forge recover clone",
          &excuse_OLD_STATE_HAS_ONLY_FILES},
         {"missing_founder", "change rot wipe spoil", &excuse_MAJORITY_KEEPS_DATA},
         {"transfers", "loads faults history slow_entries", &excuse_TRANSFERS_RUN_ALONE},

@@ -64,7 +64,9 @@ static void put_command(struct old_cluster *c, struct old_entry *e)
 		if (rng_permille(&c->rng, 300))
 			op = (struct fs_op){FS_OP_DELETE, .path = fs_str_of(path)};
 		else
-			op = (struct fs_op){FS_OP_PUT, .put = {fs_str_of(path), data, (uint32_t)rng_below(&c->rng, sizeof(data))}};
+			op = (struct fs_op){FS_OP_PUT,
+			                    .put = {fs_str_of(path), data,
+			                            (uint32_t)rng_below(&c->rng, sizeof(data))}};
 		cmd.session = SESSION;
 		cmd.seq = cmd.lowest = index;
 	}
@@ -74,7 +76,8 @@ static void put_command(struct old_cluster *c, struct old_entry *e)
 		wire_put_stamp(&e->payload, cmd.time_ns, &cmd.origin);
 }
 
-static enum raft_entry_kind choose_kind(struct old_cluster *c, struct raft_pos pos, const struct raft_entry *before)
+static enum raft_entry_kind choose_kind(struct old_cluster *c, struct raft_pos pos,
+                                        const struct raft_entry *before)
 {
 	const bool is_first_version = c->sim->plan.old_state < FS_VERSION_0_2;
 
@@ -98,12 +101,14 @@ static void make_entry(struct old_cluster *c, struct raft_pos pos)
 	if (e->entry.kind == RAFT_ENTRY_VERSION)
 		wire_put_version(&e->payload, (uint32_t)c->sim->plan.old_state);
 	else if (e->entry.kind == RAFT_ENTRY_DECISION)
-		decision_put(&e->payload, pos.index - 1, rng_permille(&c->rng, 500) ? DECISION_VALID : DECISION_VOID);
+		decision_put(&e->payload, pos.index - 1,
+		             rng_permille(&c->rng, 500) ? DECISION_VALID : DECISION_VOID);
 	else if (e->entry.kind != RAFT_ENTRY_NOOP)
 		put_command(c, e);
 	e->entry.data = e->payload.data;
 	e->entry.len = (uint32_t)e->payload.len;
-	e->watched = watch_add_old_entry(c->sim, &e->entry, before->entry.pos, pos.index <= c->committed);
+	e->watched = watch_add_old_entry(c->sim, &e->entry, before->entry.pos,
+	                                 pos.index <= c->committed);
 }
 
 /* Returns the command of `e`, or NULL. It is valid until the next call. */
@@ -120,14 +125,16 @@ static const struct store_cmd *decode_command(const struct raft_entry *e)
 
 /* ---- the nodes ---- */
 
-static bool write_data(struct sim_node *v, struct store *store, struct wal *wal, const struct wal_recovered *, void *node)
+static bool write_data(struct sim_node *v, struct store *store, struct wal *wal,
+                       const struct wal_recovered *, void *node)
 {
 	const struct old_node *n = node;
 	struct raft_pos flushed;
 
 	wal_set_state(wal, LAST_TERM, 0, 1);
 	if (n->base > 0)
-		rfs_check(wal_reset(wal, find_entry(n->cluster, n->term, n->base)->entry.pos, NULL) == 0);
+		rfs_check(wal_reset(wal, find_entry(n->cluster, n->term, n->base)->entry.pos,
+		                    NULL) == 0);
 	for (raft_index i = n->base + 1; i <= n->last; i++)
 		wal_append(wal, &find_entry(n->cluster, n->term, i)->entry, 1, 1);
 	rfs_check(wal_write_queue(wal, NULL) == 0);
@@ -136,10 +143,12 @@ static bool write_data(struct sim_node *v, struct store *store, struct wal *wal,
 	for (raft_index i = 1; i <= n->applied; i++) {
 		const struct raft_entry *e = &find_entry(n->cluster, n->term, i)->entry;
 
-		rfs_check(store_apply_entry(store, e, decode_command(e), &(struct fs_result){0}, NULL) == 0);
+		rfs_check(store_apply_entry(store, e, decode_command(e), &(struct fs_result){0},
+		                            NULL) == 0);
 	}
 	rfs_check(store_commit(store, NULL) == 0 && flush_store(store, &flushed, NULL) == 0);
-	v->seen = (struct sim_seen){.durable = find_entry(n->cluster, n->term, n->last)->watched, .flushed = n->applied};
+	v->seen = (struct sim_seen){.durable = find_entry(n->cluster, n->term, n->last)->watched,
+	                            .flushed = n->applied};
 	return true;
 }
 
@@ -151,8 +160,9 @@ static void write_node(struct old_cluster *c, struct sim_node *v, bool has_all_c
 	n.known_commit = rng_between(&c->rng, 0, MIN(n.last, c->committed));
 	n.applied = rng_between(&c->rng, 0, n.known_commit);
 	n.base = rng_permille(&c->rng, 500) ? 0 : rng_between(&c->rng, 0, n.applied);
-	sim_trace(c->sim, "node %u: has the old entries %llu to %llu of leader %llu, and has applied %llu", v->at + 1, ull(n.base + 1),
-	          ull(n.last), ull(n.term), ull(n.applied));
+	sim_trace(c->sim,
+	          "node %u: has the old entries %llu to %llu of leader %llu, and has applied %llu",
+	          v->at + 1, ull(n.base + 1), ull(n.last), ull(n.term), ull(n.applied));
 	(void)node_change_data(v, write_data, &n);
 	v->absent = old_state_is_missing(v);
 }
@@ -192,7 +202,8 @@ void old_state_introduce_founders(struct sim *s)
 	for (struct sim_node *v = s->nodes; s->plan.old_state != 0 && v < end; v++)
 		for (const struct sim_node *other = s->nodes; v->up && other < end; other++)
 			if (other != v)
-				rfs_check(replica_accept_node(v->replica, other->id, other->incarnation, NULL) == 0);
+				rfs_check(replica_accept_node(v->replica, other->id,
+				                              other->incarnation, NULL) == 0);
 }
 
 bool old_state_is_missing(const struct sim_node *v)
@@ -206,18 +217,20 @@ bool old_state_is_missing(const struct sim_node *v)
 
 static bool leads_below_minimum(const struct sim_node *v)
 {
-	return raft_get_status(v->raft).role == RAFT_LEADER && store_version(v->store) < FS_VERSION_MIN;
+	return raft_get_status(v->raft).role == RAFT_LEADER &&
+	       store_version(v->store) < FS_VERSION_MIN;
 }
 
 void old_state_check_append(const struct sim_node *v, const struct raft_entry *e)
 {
 	/* Raft itself finishes a change of members that an earlier leader has begun. */
 	const bool ends_change = e->kind == RAFT_ENTRY_CONFIG && v->conf_now.n_old > 0;
-	const bool is_allowed = e->kind == RAFT_ENTRY_NOOP || e->kind == RAFT_ENTRY_DECISION || e->kind == RAFT_ENTRY_VERSION || ends_change;
+	const bool is_allowed = e->kind == RAFT_ENTRY_NOOP || e->kind == RAFT_ENTRY_DECISION ||
+	                        e->kind == RAFT_ENTRY_VERSION || ends_change;
 
 	if (leads_below_minimum(v) && !is_allowed)
-		sim_fail(v->sim, "leader %u appends entry %llu of kind %d at protocol version %u", v->at + 1, ull(e->pos.index), e->kind,
-		         store_version(v->store));
+		sim_fail(v->sim, "leader %u appends entry %llu of kind %d at protocol version %u",
+		         v->at + 1, ull(e->pos.index), e->kind, store_version(v->store));
 }
 
 /* A leader that has applied its whole log was confirmed by a majority, and has no version entry under way. */
@@ -226,12 +239,14 @@ void old_state_check_rise(struct sim_node *v)
 	const struct raft_status st = raft_get_status(v->raft);
 	struct sim_seen *seen = &v->seen;
 
-	if (!leads_below_minimum(v) || store_applied(v->store).index != st.last.index || st.transfer != 0 || v->full)
+	if (!leads_below_minimum(v) || store_applied(v->store).index != st.last.index ||
+	    st.transfer != 0 || v->full)
 		seen->rise_by_us = 0;
 	else if (seen->rise_by_us == 0)
 		seen->rise_by_us = v->sim->now_us + RISE_US;
 	else if (v->sim->now_us > seen->rise_by_us)
-		sim_fail(v->sim, "leader %u has a majority, but stays at protocol version %u", v->at + 1, store_version(v->store));
+		sim_fail(v->sim, "leader %u has a majority, but stays at protocol version %u",
+		         v->at + 1, store_version(v->store));
 }
 
 const char *old_state_find_work(const struct sim_node *v)
@@ -239,7 +254,9 @@ const char *old_state_find_work(const struct sim_node *v)
 	const struct sim *s = v->sim;
 	const bool may_have_old_member = s->plan.missing_founder + s->plan.upgrade_us != 0;
 
-	if (s->plan.old_state == 0 || store_version(v->store) >= (may_have_old_member ? FS_VERSION_MIN : plan_version(&s->plan)))
+	if (s->plan.old_state == 0 ||
+	    store_version(v->store) >=
+	            (may_have_old_member ? FS_VERSION_MIN : plan_version(&s->plan)))
 		return NULL;
 	return "has not reached the protocol version that all members support";
 }

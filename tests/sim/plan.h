@@ -72,8 +72,8 @@ struct sim_plan {
 	uint64_t tentative; /* leaders use tentative entries */
 	/* Nodes probe their idle disks; with `admin`, an idle disk also fails. */
 	uint64_t idle_disks;
-	uint64_t raise;         /* the cluster upgrades to a future protocol version */
-	uint64_t pinned;        /* the cluster stays at the protocol version of the last release */
+	uint64_t raise;  /* the cluster upgrades to a future protocol version */
+	uint64_t pinned; /* the cluster stays at the protocol version of the last release */
 	/* The nodes start with data of this protocol version, and one of them never starts (old_state.h). */
 	uint64_t old_state, missing_founder;
 	uint64_t sorting; /* even small directories get a sorted index, built one name per step */
@@ -154,7 +154,7 @@ struct sim_plan {
 	/* ---- faults that are chosen in proportion to their weights ---- */
 	uint64_t weights[SIM_FAULTS];
 	uint64_t fault_every_us; /* average time between two of these faults */
-	uint64_t without; /* if bit i is set, the faults i, i + 64, i + 128, … are skipped */
+	uint64_t without;        /* if bit i is set, the faults i, i + 64, i + 128, … are skipped */
 
 	/* ---- sizes and times ---- */
 	uint64_t run_us; /* the length of the phase in which faults are injected */

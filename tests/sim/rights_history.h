@@ -24,14 +24,14 @@ struct rights_history {
 	struct past_entry {
 		struct model_state state;
 		uint64_t session; /* the client session that has sent the entry's command */
-	} * entries;              /* indexed by log index */
+	} *entries;               /* indexed by log index */
 	size_t n_entries, cap_entries;
 	struct past_marker {
 		/* The inodes that have contained the marker. If the marker is part of a file name, the directory counts
 		 * as containing it. */
 		uint64_t *inos;
 		size_t n, cap;
-	} * markers; /* indexed by the marker's number minus 1 */
+	} *markers; /* indexed by the marker's number minus 1 */
 	size_t n_markers, cap_markers;
 	/* All paths that exist after the newest entry; the root is first. */
 	struct past_name *names;

@@ -55,7 +55,7 @@ struct syncers_model {
 		struct sync_report report;
 		struct syncer *writer;
 		bool is_deleted, was_needed;
-	} * names;
+	} *names;
 	size_t n_names, names_cap;
 	uint64_t wiped_us; /* when the whole board was first deleted; 0 once no report is missing */
 };

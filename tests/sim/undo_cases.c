@@ -270,17 +270,17 @@ void undo_cases_try_late_point(struct past_watch *w)
 
 void undo_cases_try_one(struct past_watch *w)
 {
-	static void (*const cases[])(struct undo_case * c) = {replace_directory,
-	                                                      overwrite_last_change,
-	                                                      cancel_other_change,
-	                                                      free_hard_link_later,
-	                                                      remove_unkept_version,
-	                                                      drop_points_of_removal,
-	                                                      drop_points_of_new_directory,
-	                                                      free_tree_in_passing,
-	                                                      return_with_other_cookie,
-	                                                      pass_cookie_on,
-	                                                      read_between_chmods};
+	static void (*const cases[])(struct undo_case *c) = {replace_directory,
+	                                                     overwrite_last_change,
+	                                                     cancel_other_change,
+	                                                     free_hard_link_later,
+	                                                     remove_unkept_version,
+	                                                     drop_points_of_removal,
+	                                                     drop_points_of_new_directory,
+	                                                     free_tree_in_passing,
+	                                                     return_with_other_cookie,
+	                                                     pass_cookie_on,
+	                                                     read_between_chmods};
 	const size_t chosen = w->sim->seed % (sizeof(cases) / sizeof(cases[0]));
 	struct undo_case c = {w, .copy = undo_copy_new(w, 0)};
 

@@ -119,7 +119,8 @@ static void record_state(struct sim_node *v, const struct fork_state *before)
 		st = mem_zalloc(sizeof(*st));
 		*st = (struct fork_state){.key = key,
 		                          .before = before,
-		                          .is_in_ancestry = store_version(v->store) >= FS_VERSION_MIN};
+		                          .is_in_ancestry =
+		                                  store_version(v->store) >= FS_VERSION_MIN};
 		HASH_ADD(hh, all->states, key, sizeof(key), st);
 	}
 	n->state = st;

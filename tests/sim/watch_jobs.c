@@ -98,7 +98,8 @@ static void check_source(const struct past_watch *w, const struct store_origin *
 void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd)
 {
 	struct watched_entry *e = &w->entries[w->n_entries - 1];
-	const struct keeping k = {.keeps_nothing = cmd != NULL && cmd->origin.point_policy.keep == PAST_KEEP_NOTHING};
+	const struct keeping k = {.keeps_nothing = cmd != NULL && cmd->origin.point_policy.keep ==
+	                                                                  PAST_KEEP_NOTHING};
 
 	if (cmd != NULL) {
 		check_source(w, &cmd->origin);

@@ -29,7 +29,8 @@ struct watched_entry {
 	bool owns_tree;       /* false: `tree` is shared with the previous entry */
 	uint64_t points_hash; /* a hash of the store's list of history points */
 	uint64_t last_ino;    /* the highest inode number so far */
-	uint64_t job; /* for watch_jobs.c: the job (terminal or script) that has sent the entry's change */
+	uint64_t
+	        job; /* for watch_jobs.c: the job (terminal or script) that has sent the entry's change */
 	/* The history knows this entry as a change of files. That does not mean that it keeps a point for the entry. */
 	bool is_in_history;
 	/* For watch_undo.c: the number of the user's command that made this change. */

@@ -266,8 +266,7 @@ static void check_listed(struct difference *d, const struct past_change *change)
 		         ull(d->to));
 	if (is_only_unkept(d, old, change))
 		return;
-	if (index <= d->from || index > d->to ||
-	    (removal != 0 && index != removal))
+	if (index <= d->from || index > d->to || (removal != 0 && index != removal))
 		sim_fail(d->c->w->sim,
 		         "node %u: the change of '/%.*s' from %llu to %llu names entry %llu",
 		         d->c->node, (int)change->path.len, change->path.p, ull(d->from),
@@ -418,7 +417,8 @@ void watch_past_turn(struct sim_node *v)
 void watch_past_end(struct sim *s)
 {
 	for (unsigned i = 0; s->past != NULL && i < s->plan.nodes; i++)
-		if (!node_is_witness(&s->nodes[i]) && !certs_is_outside(&s->nodes[i]) && !old_state_is_missing(&s->nodes[i]))
+		if (!node_is_witness(&s->nodes[i]) && !certs_is_outside(&s->nodes[i]) &&
+		    !old_state_is_missing(&s->nodes[i]))
 			check_node(&s->nodes[i], 1 + CHECKS_AT_END / (unsigned)s->plan.nodes);
 }
 

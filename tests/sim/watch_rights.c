@@ -271,7 +271,8 @@ static void check_reply(const struct sim_node *v, struct sent_request *r,
 		watch_reply_leaks(v, r->user, r->op, reply);
 	if (r->exceeds_role) {
 		/* Until it has raised an old protocol version, a leader asks for all requests again. */
-		const bool is_early = res->err == RFS_EBUSYLIMIT && store_version(v->store) < FS_VERSION_MIN;
+		const bool is_early =
+		        res->err == RFS_EBUSYLIMIT && store_version(v->store) < FS_VERSION_MIN;
 
 		if (res->err != -EACCES && res->err != RFS_ENOTLEADER && !is_early &&
 		    !(res->err == -EINVAL && is_malformed(r)))
