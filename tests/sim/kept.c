@@ -286,7 +286,7 @@ const struct kept_plan kept_plans[] = {
          "{soon, not $a leads, $a has a roster ahead of its store};"
          "takeovers"},
         /* A removed file is truncated while the whole tree has a quota. */
-        {"truncated_lingering_file", 54,
+        {"truncated_lingering_file", 82,
          "plain,founders=1,rights_every_us=20000,editors=3,history=1",
          "the entry leaves a removed file empty, under a quota"},
         /* One end of a lossy link measures the loss, and the other one sees only its breaks. */

@@ -17,7 +17,7 @@
 #include "sim.h"
 
 #define FIRST_SEED  1u /* of the suite */
-#define QUICK_SEEDS 500u
+#define QUICK_SEEDS 520u
 #define ALL_SEEDS   3000u
 #define SEED_MAX    1000000000000u
 #define PROOF_SEEDS 300u

@@ -10,6 +10,7 @@
 #include "../../src/host/procedures/move.h"
 #include "../../src/replica/replica_priv.h"
 #include "machines.h"
+#include "old_state.h"
 
 #define CONTACT_CHECK_US 100000u
 
@@ -122,10 +123,12 @@ struct sim_node *moves_find_address(struct sim *s, const char *address)
 	return moves_find_node(s, (uint16_t)strtoul(address + strlen("node:"), NULL, 10));
 }
 
+/* A founder that never starts cannot announce its new address. */
 static bool has_old_address(const struct sim *s, const struct raft_conf *conf)
 {
 	for (const struct raft_member *m = conf->members; m < conf->members + conf->n_members; m++)
-		if (strcmp(m->address, node_address(&s->nodes[m->id - 1])) != 0)
+		if (!old_state_is_missing(&s->nodes[m->id - 1]) &&
+		    strcmp(m->address, node_address(&s->nodes[m->id - 1])) != 0)
 			return true;
 	return false;
 }

@@ -15,8 +15,8 @@
 void old_state_write(struct sim *s);
 /* Let the founders record each other's incarnations, as they had before the stop. Call this after their first start. */
 void old_state_introduce_founders(struct sim *s);
-bool old_state_is_missing(
-        const struct sim_node *v); /* whether it is the founder that never starts */
+/* Whether `v` is the founder that never starts. */
+bool old_state_is_missing(const struct sim_node *v);
 
 /* Check that a leader below FS_VERSION_MIN appends nothing that an old protocol version would give another meaning. */
 void old_state_check_append(const struct sim_node *v, const struct raft_entry *e);

@@ -61,9 +61,9 @@ def test_upgrade_stops_nothing_for_a_program_that_cannot_start(env):
         check_refused(raftd, b"", "raftd cannot start", "--force")
         check_refused(harness.BIN / "raftfs", b"#!/bin/sh\n", "raftfs cannot start", "--force")
         check_refused(a.toml, a.toml.read_bytes() + b"[broken", "cluster.toml")
-        pinned = a.toml.read_bytes().replace(b"[cluster]\n", b"[cluster]\nprotocol_version_max = 8\n")
-        check_refused(a.toml, pinned, "has protocol_version_max = 8")
-        check_refused(a.toml, pinned, "has protocol_version_max = 8", "--force")
+        pinned = a.toml.read_bytes().replace(b"[cluster]\n", b"[cluster]\nprotocol_version_max = 9\n")
+        check_refused(a.toml, pinned, "has protocol_version_max = 9")
+        check_refused(a.toml, pinned, "has protocol_version_max = 9", "--force")
 
 
 @limit(120)
