@@ -82,7 +82,7 @@ const struct kept_plan kept_plans[] = {
          "{$a is the witness, $a is receiving a snapshot from $b, not $b runs};"
          "node $c: leader in {not $b runs}"},
         /* A name that comes and goes in one entry does not hide who has removed it before. */
-        {"passing_name", 12183,
+        {"passing_name", 12188,
          "plain,editors=1,burst=23,jobs=3,founders=4,run_us=5500000,flush_entries=682,"
          "keep_entries=36",
          "the entry creates a name and removes it again;"
@@ -215,7 +215,7 @@ const struct kept_plan kept_plans[] = {
          "$b has part of a frame from $a};"
          "the write has taken"},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
-        {"urgent_version_fails", 60,
+        {"urgent_version_fails", 76,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "version $M has passed;"
@@ -286,7 +286,7 @@ const struct kept_plan kept_plans[] = {
          "{soon, not $a leads, $a has a roster ahead of its store};"
          "takeovers"},
         /* A removed file is truncated while the whole tree has a quota. */
-        {"truncated_lingering_file", 82,
+        {"truncated_lingering_file", 95,
          "plain,founders=1,rights_every_us=20000,editors=3,history=1",
          "the entry leaves a removed file empty, under a quota"},
         /* One end of a lossy link measures the loss, and the other one sees only its breaks. */

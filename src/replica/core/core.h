@@ -142,8 +142,9 @@ struct node_report *core_find_report(struct node_report reports[RAFT_MEMBERS_MAX
 /* A node with a damaged state machine never counts as leader: it only hands the leadership over. */
 bool core_leads(const struct core *c);
 /* Whether the store's protocol version is below FS_VERSION_MIN, because the store is new or an old release wrote it. Such
- * a node serves no requests. As the leader, it proposes only its no-op, decisions on tentative entries, and the entry that
- * raises the version (members/settings.h). So no other part of the replica needs to know an old version. */
+ * a node serves no requests. As the leader, it proposes only its no-op, decisions on tentative entries, the end of a
+ * change of members, and the entry that raises the version (members/settings.h). So no other part of the replica needs
+ * to know an old version. */
 bool core_has_old_protocol(const struct core *c);
 /* For a leader: */
 bool core_has_applied_earlier_terms(const struct core *c);

@@ -133,6 +133,16 @@ static uint64_t key_of_job(const struct store_origin *origin, uint64_t session, 
 	return hash_number(author, origin->source.job != 0 ? origin->source.job : session);
 }
 
+/* Returns the hash key of the user's command that makes the change `op`. A change that names no job names no
+ * command either. All such removals in a session count as one command, so that the history keeps the tree from before
+ * an `rm -r`. */
+static uint64_t key_of_command(const struct store_origin *origin, const struct fs_op *op,
+                               uint64_t job)
+{
+	return hash_number(job, origin->source.job != 0 ? origin->source.command
+	                                                : fs_op_has(op->kind, FS_REMOVES_NAME));
+}
+
 /* The hash keys of the file and the directory that an operation changes. If it changes several files, that set of
  * files counts as one file with a key of its own. */
 struct target {
@@ -227,6 +237,20 @@ static uint64_t id_of(const struct account *command)
 	return command->key + command->note;
 }
 
+/* Find or create the account of a user's command (a series of changes by one process). A change that names no job does
+ * not say where a command ends. So this function applies the rule of mounts itself: a new command begins when the same
+ * file is changed a second time. */
+static struct account *open_command(struct budget *b, const struct store_origin *origin,
+                                    uint64_t key, const struct account *file)
+{
+	struct account *command = open_account(b, b->commands, &of_command, key, file->used_ns);
+
+	if (origin->source.job == 0 && file->note == id_of(command))
+		*command =
+		        (struct account){key, .used_ns = file->used_ns, .note = command->note + 1};
+	return command;
+}
+
 /* The facts about one change that decide which accounts pay for it, and which history points it gets. */
 struct charge {
 	struct account *job;
@@ -307,10 +331,10 @@ static enum past_keep choose_keep(struct budget *b, struct store *s,
                                   const struct store_origin *origin, const struct fs_op *op,
                                   struct charge *c)
 {
-	const uint64_t key = hash_number(c->job->key, origin->source.command);
+	const uint64_t key = key_of_command(origin, op, c->job->key);
 	const struct target target = find_target(op, key);
 	struct account *file = open_account(b, b->files, &of_file, target.file, c->job->used_ns);
-	struct account *command = open_account(b, b->commands, &of_command, key, file->used_ns);
+	struct account *command = open_command(b, origin, key, file);
 	const bool is_first = command->paid_ns == 0;
 	const bool is_early = has_credit(command, &of_command, EARLY_CHANGES);
 	uint64_t cost = spend(command, &of_command, 1, of_command.units);
