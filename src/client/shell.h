@@ -101,8 +101,7 @@ void client_free(struct client *c);
 /* ---- events ---- */
 
 void client_turn(struct client *c);
-/* The connection is ready. `node`: the id of the node at its other end; `version`: its protocol
- * version. */
+/* The connection is ready. `node`: the id of the node at its other end. */
 void client_connected(struct client *c, struct client_conn *conn, raft_id node);
 void client_receive(struct client *c, struct client_conn *conn, const struct frame *f);
 /* The connection has ended or failed, and the client must not use `conn` again. err->code is 0 if the client has called

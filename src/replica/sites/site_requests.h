@@ -5,7 +5,6 @@
 #define RFS_REPLICA_SITE_REQUESTS_H
 
 #include "../members/members.h"
-
 #include "standby_lag.h"
 
 struct peer_health;
