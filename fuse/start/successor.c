@@ -164,19 +164,22 @@ static int check_unnamed_release(const struct program *p, struct rfs_err *err)
 	return 0;
 }
 
+static bool is_in_mount(int fd, const void *mountpoint)
+{
+	struct statx mount, file;
+
+	return statx(AT_FDCWD, mountpoint, AT_STATX_DONT_SYNC, 0, &mount) == 0 &&
+	       statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &file) == 0 &&
+	       file.stx_dev_major == mount.stx_dev_major &&
+	       file.stx_dev_minor == mount.stx_dev_minor;
+}
+
 /* Whether this process has a file of the mount at `mountpoint` open as a standard descriptor for writing. After the
  * handover, it would wait for itself when it writes to that file or closes it. */
 static bool prints_into_mount(const char *mountpoint)
 {
-	struct statx mount, file;
-
-	if (statx(AT_FDCWD, mountpoint, AT_STATX_DONT_SYNC, 0, &mount) != 0)
-		return false;
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-		if ((fcntl(fd, F_GETFL) & O_ACCMODE) != O_RDONLY &&
-		    statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &file) == 0 &&
-		    file.stx_dev_major == mount.stx_dev_major &&
-		    file.stx_dev_minor == mount.stx_dev_minor)
+		if ((fcntl(fd, F_GETFL) & O_ACCMODE) != O_RDONLY && is_in_mount(fd, mountpoint))
 			return true;
 	return false;
 }
@@ -308,7 +311,8 @@ static void take_over(struct program *p)
 
 	if (channel < 0)
 		give_up(p, "the other process has exited");
-	inherited_close(); /* some may be files in the mount, so the old process must still answer */
+	/* Closing a file in the mount needs an answer, which only the old process can give. */
+	inherited_close_if(is_in_mount, p->mountpoint);
 	if (prepare_old_process(p, channel, &err) != 0 || load_state(p, channel, &state, &err) != 0)
 		give_up(p, err.msg);
 	if (daemon_is_abandoned())

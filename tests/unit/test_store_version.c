@@ -108,7 +108,7 @@ START_TEST(test_a_node_that_does_not_support_the_version_neither_raises_nor_open
 	kit_open_opts(&k, &held);
 	ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), RFS_EVERSION);
 	ck_assert_ptr_nonnull(
-	        strstr(k.err.msg, "protocol version 10, but this node supports at most 1"));
+	        strstr(k.err.msg, "protocol version 11, but this node supports at most 1"));
 	ck_assert_int_eq(store_apply(k.s, k.pos, NULL, &k.res, &k.err), RFS_EVERSION);
 	store_abandon(k.s);
 
@@ -120,7 +120,7 @@ START_TEST(test_a_node_that_does_not_support_the_version_neither_raises_nor_open
 	store_abandon(k.s);
 	ck_assert_int_eq(store_open(&k.s, k.dir, &held, &k.err), RFS_EVERSION);
 	ck_assert_ptr_nonnull(
-	        strstr(k.err.msg, "protocol version 10, but this node supports at most 1"));
+	        strstr(k.err.msg, "protocol version 11, but this node supports at most 1"));
 	engine_close(held.engine);
 }
 END_TEST
@@ -198,7 +198,7 @@ START_TEST(test_a_snapshot_of_a_newer_cluster_is_refused)
 	held.engine = engine_mem_open();
 	ck_assert_int_eq(carry(&k, &held, &k.err), RFS_EVERSION);
 	ck_assert_ptr_nonnull(
-	        strstr(k.err.msg, "protocol version 10, but this node supports at most 1"));
+	        strstr(k.err.msg, "protocol version 11, but this node supports at most 1"));
 	engine_close(held.engine);
 	kit_close(&k);
 }

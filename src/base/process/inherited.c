@@ -100,6 +100,19 @@ void inherited_restore(void)
 	(void)sigprocmask(SIG_SETMASK, &inherited_blocked, NULL);
 }
 
+void inherited_close_if(bool (*is_unwanted)(int fd, const void *ctx), const void *ctx)
+{
+	size_t n_kept = 0;
+
+	for (size_t i = 0; i < n_inherited; i++) {
+		if (is_unwanted(inherited[i], ctx))
+			(void)close(inherited[i]);
+		else
+			inherited[n_kept++] = inherited[i];
+	}
+	n_inherited = n_kept;
+}
+
 void inherited_close(void)
 {
 	for (size_t i = 0; i < n_inherited; i++)

@@ -20,6 +20,8 @@ void inherited_allow_core_dumps(void);
 /* Close the inherited descriptors above 2. To be called by a process that goes to the background,
  * after it has read all files that its arguments name. */
 void inherited_close(void);
+/* Close only some of them. */
+void inherited_close_if(bool (*is_unwanted)(int fd, const void *ctx), const void *ctx);
 
 /* Before a child process executes the user's program: let the program inherit the descriptors, the
  * ignored and blocked signals, and the limit of core dumps that this process had at its start. */
