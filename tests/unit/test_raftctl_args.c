@@ -21,12 +21,13 @@ static struct rfs_err err;
 
 static int parse(const char **words)
 {
+	static const char *argv[256]; /* args.program points into it */
 	int n = 0;
 
-	while (words[n] != NULL)
-		n++;
+	while ((argv[n] = words[n]) != NULL)
+		ck_assert_int_lt(++n, sizeof(argv) / sizeof(*argv));
 	err = (struct rfs_err){0};
-	return ctl_args_parse(&args, n, (char **)words, &err);
+	return ctl_args_parse(&args, n, (char **)argv, &err);
 }
 
 #define REFUSED(why, ...)                                                                          \
