@@ -440,7 +440,7 @@ struct fs_modes {
 #define FS_VERSION_1_3 9u  /* of raftfs 1.3.0 */
 #define FS_VERSION_2_0 10u /* of raftfs 2.0.0 */
 /* A release talks only to itself and to the release before. Stored data may have any earlier version
- * (src/store/older/versions.h). */
+ * (src/store/records/versions.h). */
 #define FS_VERSION_MIN FS_VERSION_1_3
 #define FS_VERSION_MAX FS_VERSION_2_0
 #define FS_RELEASE_MIN "1.3.0" /* the release that has added FS_VERSION_MIN */

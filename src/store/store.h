@@ -39,7 +39,7 @@
  *   machine/   entry, apply, membership, version, epoch: log entries; read; flush; scrub;
  *              verify, check; store: open and close
  *
- * older/ has what only log entries of earlier protocol versions need; older/versions.h lists the differences.
+ * older/ has what only log entries of earlier protocol versions need; records/versions.h lists the differences.
  * The other folders call into it, and a reader of today's code can skip it.
  *
  * Record formats: docs/internals/store-format.md. Thread: all functions are for the thread that opened the

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <xxhash.h>
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "editors.h"
 #include "witness.h"
 

@@ -1,7 +1,7 @@
 /* The name of each setting of a run, and the probability and range of its random value. plan.h says what the settings
  * mean. */
 #include <string.h>
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "disaster.h"
 #include "editors.h"
 #include "plan.h"

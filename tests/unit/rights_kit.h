@@ -6,7 +6,7 @@
 #include "../../src/model/txn.h"
 #include "../../src/replica/requests/budget.h"
 #include "../../src/store/access.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/past.h"
 #include "store_kit.h"
 

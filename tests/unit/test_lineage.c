@@ -2,7 +2,7 @@
  * node from a diverged one. */
 #include "store_kit.h"
 #include "../../src/replica/agreement/lineage.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/records/ancestry_record.h"
 #include "../../src/store/snapshot.h"
 

@@ -3,7 +3,7 @@
 #include "store_kit.h"
 
 #include "../../src/replica/expiry/linger_table.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 
 #define START_MS 1000000u
 #define LARGE    (STORE_LINGER_BYTES_MAX + 1)

@@ -19,7 +19,7 @@
 #include "../../src/legacy/legacy.h"
 #include "../../src/model/restore.h"
 #include "../../src/model/txn.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/snapshot/chunk.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/wire/codec.h"

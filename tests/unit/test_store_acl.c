@@ -3,7 +3,7 @@
  * the same log entries. */
 #include "acl_kit.h"
 #include "store_kit.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 
 #define ROOT    FS_ROOT_INO
 #define ACCESS  ACL_XATTR_ACCESS

@@ -1,6 +1,6 @@
 /* Tests that wrong dates in commands do no lasting harm to timestamps and times to live. */
 #include "store_kit.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 
 #define SECOND 1000000000ull
 #define HOUR   (3600 * SECOND)

@@ -2,7 +2,7 @@
  * *epoch*). */
 #include "../../src/model/etcd.h"
 #include "../../src/store/names/names.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/records/steady.h"
 #include "store_kit.h"
 

@@ -1,7 +1,7 @@
 /* Tests which versions the history keeps if it knows from which job (terminal or script) each change comes, and what
  * that costs. */
 #include <xxhash.h>
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/snapshot.h"
 #include "past_kit.h"
 

@@ -1,7 +1,7 @@
 /* Tests files as keys of etcd's API: ranges, transactions, revisions, owners and the history. */
 #include "../../src/base/check.h"
 #include "../../src/store/check.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/store/watch_backlog.h"
 #include "../support/any_op.h"

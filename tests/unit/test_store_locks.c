@@ -1,7 +1,7 @@
 /* Tests locks in the state machine: granting, waiting, deadlocks, and writes of a client that has
  * lost its lock. */
 #include "lock_kit.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/sessions/lock_table.h"
 #include "../support/engine_mem.h"
 

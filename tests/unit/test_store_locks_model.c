@@ -2,7 +2,7 @@
  * stores the lock of each owner for each single byte. */
 #include "lock_kit.h"
 
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../support/engine_mem.h"
 #include "../support/rng.h"
 

@@ -1,5 +1,5 @@
 /* Tests what a store can still tell an etcd watch about events that are too old for its in-memory backlog. */
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/watch_backlog/backlog.h"
 #include "../../src/store/snapshot.h"
 #include "store_kit.h"

@@ -1,7 +1,7 @@
 /* Tests that the change of a file with several names is reported under each of them. */
 #include "../../src/store/names/report.h"
 #include "store_kit.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 
 #define OK(x) ck_assert_int_eq((x), 0)
 

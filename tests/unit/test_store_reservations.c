@@ -3,7 +3,7 @@
  * the leader reserves the lock for the mount, and other clients must wait. */
 #include "lock_kit.h"
 #include "../../src/store/footprint.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/sessions/lock_table.h"
 #include "../support/engine_mem.h"
 

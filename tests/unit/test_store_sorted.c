@@ -4,7 +4,7 @@
 #include "../../src/base/check.h"
 #include "../../src/model/key_table.h"
 #include "../../src/store/names/sorted.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/snapshot.h"
 #include "rights_kit.h"
 

@@ -2,7 +2,7 @@
  * users without the right: in the present, in the history, and at the old revisions of etcd's API. */
 #include "../../src/model/restore.h"
 #include "../../src/store/footprint.h"
-#include "../../src/store/older/versions.h"
+#include "../../src/store/records/versions.h"
 #include "../../src/store/watch_backlog.h"
 #include "past_kit.h"
 

@@ -1,9 +1,9 @@
-/* Which operations, flags and fields the protocol versions below FS_VERSION_MIN lack. A log entry that uses one of them
- * too early fails with EINVAL. */
-#include "versions.h"
+/* See operations.h. */
+#include "operations.h"
 
 #include "../../base/fields.h"
 #include "../../model/op_codec.h"
+#include "../records/versions.h"
 
 #define FLAGS_OF_0_2 (FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER | FS_F_ANY_KEY)
 #define FLAGS_OF_1_3 (FS_F_SUSPEND | FS_F_NAMED | FS_F_COVER | FS_F_HELD)

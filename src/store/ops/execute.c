@@ -12,6 +12,7 @@
 #include "files/op_xattr.h"
 #include "../lifetime/linger.h"
 #include "../lifetime/load.h"
+#include "../older/operations.h"
 #include "common/permit.h"
 #include "cluster/roster.h"
 

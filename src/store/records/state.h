@@ -16,7 +16,7 @@
 #define RFS_STORE_RECORDS_STATE_H
 
 #include "../../engine/engine.h"
-#include "../older/versions.h"
+#include "versions.h"
 #include "past_record.h"
 #include "record.h"
 #include "store_limits.h"

@@ -1,7 +1,7 @@
 /* The protocol versions below FS_VERSION_MIN. No program speaks them, but stored logs and backups use them, and each of
  * their entries must keep its meaning. */
-#ifndef RFS_STORE_OLDER_VERSIONS_H
-#define RFS_STORE_OLDER_VERSIONS_H
+#ifndef RFS_STORE_VERSIONS_H
+#define RFS_STORE_VERSIONS_H
 
 #include "../../model/op.h"
 
@@ -14,12 +14,9 @@
 #define FS_VERSION_1_1 7u
 #define FS_VERSION_1_2 8u
 
-/* Like fs_op_fits(), for any protocol version. */
-bool older_op_fits(const struct fs_op *op, uint64_t version);
-
 /* Features that change the effect of a log entry. The value of a feature is the first version that has it, and the store
  * asks store_has(). Old logs must keep the earlier behaviour, which each comment describes. The larger pieces of code for
- * that behaviour are in this folder. To understand a running cluster, assume that it has all these features. */
+ * that behaviour are in ../older/. To understand a running cluster, assume that it has all these features. */
 enum store_feature {
 	/* Earlier protocol versions measure times to live with the leader's system time, and not with the cluster's
 	 * steady clock. */
