@@ -6,7 +6,7 @@
 #include "../src/model/access_view.h"
 
 struct own_rights {
-	/* The cluster's access rules, and what they allow this client. */
+	/* The cluster's access rules, and this client's rights under them. */
 	const struct access_table *table;
 	const struct access_view *view;
 	uint64_t index; /* the log index at which the rules were read */

@@ -100,8 +100,8 @@ void old_hosts_free(struct old_hosts *o)
 	buf_free(&o->unknown.text);
 }
 
-/* Once the cluster uses FS_VERSION_MIN, it refuses an old node, so that node is no obstacle. A node of this release
- * raises an old version as soon as it has a majority, so its version is none either. */
+/* Two cases do not block an upgrade. An old node does not if the cluster uses FS_VERSION_MIN, because the cluster already
+ * refuses it. A low protocol version does not if all nodes run this release, because they raise it by themselves. */
 int old_hosts_check_nodes(const struct survey *s, struct rfs_err *err)
 {
 	const struct survey_node *refusing = NULL;

@@ -12,7 +12,7 @@
 #include "op_codec.h"
 #include "source.h"
 
-/* Who caused a log entry. All members are 0 for the leader itself, for a client without TLS, and in old logs. */
+/* The author of a log entry. All members are 0 for the leader itself, for a client without TLS, and in old logs. */
 struct store_origin {
 	struct fs_caller caller;
 	/* The id of the node that sent the command on behalf of `caller`, using the node's own session. 0: the caller

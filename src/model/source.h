@@ -12,7 +12,7 @@
  * a new job. */
 #define SOURCE_PAUSE_NS 2000000000ll
 
-/* Who made a change. All members are 0 if that is not known. */
+/* The author of a change. All members are 0 if the author is unknown. */
 struct change_source {
 	/* Identifies where the change came from: a process session (a terminal, script or service) on one host, or a
 	 * connection to etcd's API. Changes with the same number and no long pause between them form one *job*. */

@@ -3,7 +3,7 @@
 # constant in many places. This script forces each such comparison to be true in turn, and a test must then fail.
 # It prints the first test that does.
 #
-# usage: tests/mutants/old-meanings.sh [PATTERN]     (`make old-meanings` builds what it needs; PATTERN matches features or files)
+# usage: tests/mutants/old-meanings.sh [PATTERN]     (`make old-meanings` builds the tests first; PATTERN matches features or files)
 # environment: B (build/release)
 set -u
 cd "$(dirname "$0")/../.." || exit 2

@@ -3,8 +3,8 @@
  * no gap.
  *
  * Most tests run twice: in the last protocol version without a feature, and in the first one with it. They all pass
- * with the store of 1.3.0. Never change what they expect of a released version, even where it is a bug: nodes that have
- * applied the same log would then differ. */
+ * with the store of 1.3.0. Never change an expected result of a released version, even if it is a bug. Nodes that
+ * have applied the same log would then differ. */
 #include "../../src/base/fields.h"
 #include "../../src/base/minmax.h"
 #include "../../src/model/deploy.h"

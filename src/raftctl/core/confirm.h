@@ -2,7 +2,7 @@
  *
  * There is one kind of question. A person at a terminal is asked, and only an explicit yes continues. A script is never
  * asked, even if it has a terminal, and must give --yes. So a new question breaks existing scripts. If a script may
- * safely continue, print a warning instead, and ask nobody. */
+ * safely continue, print a warning instead of asking. */
 #ifndef RFS_RAFTCTL_CORE_CONFIRM_H
 #define RFS_RAFTCTL_CORE_CONFIRM_H
 
@@ -15,8 +15,7 @@
 /* Whether a person has typed the command (typed.h), sees its standard error, and can answer on its standard input. */
 bool ctl_can_ask(const struct ctl *ctl);
 /* Returns true if the command has --yes. Otherwise prints `question` and " [y/N] " on standard error, and returns
- * whether the answer is y or yes. If nobody can be asked, reads nothing, says which option is missing, and returns
- * false. */
+ * whether the answer is y or yes. In a script, it reads nothing, says that --yes is missing, and returns false. */
 bool ctl_user_agrees(struct ctl *ctl, const char *question);
 /* Print on standard error what the command is about to do, and call ctl_user_agrees(). Returns CTL_DONE to continue.
  * Otherwise prints "nothing was changed" and returns CTL_NO. */
