@@ -23,13 +23,8 @@ int host_parse_number(const char *option, const char *text, uint64_t min, uint64
 
 void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES])
 {
-	const char *common = geteuid() == 0 ? "allow_other,read=available" : "read=available";
-
-	if (host_has_node(h))
-		(void)snprintf(options, HOST_OPTIONS_BYTES, "%s", common);
-	else
-		(void)snprintf(options, HOST_OPTIONS_BYTES, "%s,saved=%s/" HOST_SAVED_DIR, common,
-		               h->data_dir);
+	(void)h;
+	(void)snprintf(options, HOST_OPTIONS_BYTES, "%s", geteuid() == 0 ? "allow_other" : "rw");
 }
 
 int host_check_interrupt(struct rfs_err *err)
