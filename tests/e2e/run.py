@@ -152,11 +152,21 @@ def reap(pid, seconds):
         time.sleep(0.005)
 
 
-def detach_below(directory):
+def mounts_below(directory, kind=b""):
     prefix = os.fsencode(str(directory)) + b"/"
-    for point in reversed(harness.mount_points()):
-        if point.startswith(prefix):
-            harness.detach(os.fsdecode(point))
+    return [os.fsdecode(point) for point in harness.mount_points(kind) if point.startswith(prefix)]
+
+
+def end_waits_below(directory):
+    """Without a majority, a path through a mount waits for ever, also that of umount(2). So outer mounts come first."""
+    for point in sorted(mounts_below(directory, b"fuse"), key=len):
+        harness.detach(point)
+
+
+def detach_below(directory):
+    end_waits_below(directory)
+    for point in reversed(mounts_below(directory)):
+        harness.detach(point)
 
 
 def tails(directory):
@@ -228,6 +238,7 @@ class Runner:
                 result.verdict, result.message = "skip", (directory / "skipped").read_text()
         result.seconds = time.monotonic() - begin
         if result.verdict == "FAIL":
+            end_waits_below(directory)
             result.logs = tails(directory)
             if wants_shared(function):
                 result.logs += tails(self.shared_directory())

@@ -257,13 +257,13 @@ class Proc:
         return self.log.read_text(errors="replace")
 
 
-def mount_points():
-    """The paths of all mounts in this mount namespace, as bytes."""
+def mount_points(kind=b""):
+    """The paths of all mounts in this mount namespace whose type begins with `kind`, as bytes."""
     points = []
     with open("/proc/self/mountinfo", "rb") as f:
         for line in f:
-            raw = line.split()[4]
-            points.append(re.sub(rb"\\([0-7]{3})", lambda m: bytes([int(m.group(1), 8)]), raw))
+            if line.partition(b" - ")[2].startswith(kind):
+                points.append(re.sub(rb"\\([0-7]{3})", lambda m: bytes([int(m.group(1), 8)]), line.split()[4]))
     return points
 
 
