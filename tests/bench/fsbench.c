@@ -38,7 +38,7 @@
 #define MAXT  256
 #define CHUNK (128 * 1024)
 
-static const char *g_dir, *g_label = "", *g_remount, *g_pids;
+static const char *g_dir, *g_label = "", *g_remount, *g_pids, *g_read_only;
 static int g_t = 1, g_depth = 3, g_shared, g_noclean, g_slices;
 static long g_n = 1000, g_mib = 64;
 static double g_maxsec = 10;
@@ -834,13 +834,39 @@ static void simple(void (*op)(struct th *, long), long per, long nfiles)
 	teardown();
 }
 
+/* Change into the directory of -r, and wait until it shows the last file that setup() created. */
+static void enter_read_only_mount(long nfiles)
+{
+	const uint64_t end = now() + 10 * UINT64_C(1000000000);
+	struct stat st;
+	char p[2200];
+
+	if (chdir(g_read_only) != 0)
+		fail("chdir %s: %s", g_read_only, strerror(errno));
+	for (int k = 0; k < g_t; k++) {
+		fpath(p, sizeof(p), k, "f", nfiles - 1);
+		while (stat(p, &st) != 0 || st.st_size != REC) {
+			if (now() > end)
+				fail("%s does not appear in %s", p, g_read_only);
+			usleep(1000);
+		}
+	}
+}
+
 /* For workloads that change nothing: each file is read once before the time starts. */
 static void cached(void (*op)(struct th *, long), long per, long nfiles)
 {
+	const int start = open(".", O_RDONLY | O_DIRECTORY);
+
 	setup(per, nfiles);
+	if (g_read_only)
+		enter_read_only_mount(nfiles);
 	in_threads(check_files);
 	g_op = op;
 	timed(runner, 0);
+	if (fchdir(start) != 0)
+		fail("fchdir: %s", strerror(errno));
+	close(start);
 	teardown();
 }
 
@@ -968,11 +994,12 @@ static void usage(void)
 	                "each workload]\n"
 	                "   [-w w1,w2,...] [-m MiB for seq] [-S] [-R 'command before cold reads'] "
 	                "[-P pid,pid]\n"
-	                "   [-L label] [-K] [-D depth] [-T]\n"
+	                "   [-L label] [-K] [-D depth] [-T] [-r MOUNT]\n"
 	                " -S: all threads use one directory   -P: report user+system CPU and RSS "
 	                "of these processes\n"
 	                " -K: keep the files   -D: the parts of each path below DIR (3)\n"
 	                " -T: run a slice of -s seconds for each line of the input\n"
+	                " -r: read and stat use this second mount of the working directory\n"
 	                "workloads: create create_fsync overwrite overwrite_fsync replace "
 	                "replace_nosync read\n"
 	                "   read_cold stat stat_cold enoent rename unlink mkdir rmdir readdirN "
@@ -986,7 +1013,7 @@ int main(int argc, char **argv)
 	char *wl = strdup("create,create_fsync,overwrite,overwrite_fsync,replace,read,stat,enoent,"
 	                  "rename,unlink,mkdir,rmdir,append,append_fsync,append_shared,flock");
 	int o;
-	while ((o = getopt(argc, argv, "d:t:n:s:w:m:SR:P:L:KD:T")) != -1)
+	while ((o = getopt(argc, argv, "d:t:n:s:w:m:SR:P:L:KD:Tr:")) != -1)
 		switch (o) {
 		case 'd': g_dir = optarg; break;
 		case 't': g_t = atoi(optarg); break;
@@ -1000,6 +1027,7 @@ int main(int argc, char **argv)
 		case 'L': g_label = optarg; break;
 		case 'D': g_depth = atoi(optarg); break;
 		case 'T': g_slices = 1; break;
+		case 'r': g_read_only = optarg; break;
 		case 'K': g_noclean = 1; break;
 		default: usage();
 		}

@@ -3,7 +3,7 @@
  *
  * usage: holders CLUSTER_FILE CLIENTS INODE [DIR]
  *
- * With DIR, each client works like a mount with read=available, and has its saved copy of the
+ * With DIR, each client works like a mount with ro,read=available, and has its saved copy of the
  * directory SAVED_KEY below DIR. The program reads commands from standard input, and ends with it:
  *
  *   (an empty line)  all clients cache the inode
@@ -79,6 +79,7 @@ static void keep_saved_copy(struct client *c)
 	                            .fallback = WIRE_FALLBACK_COPY};
 
 	options_init(options);
+	options->ro = true;
 	options->read = READ_AVAILABLE;
 	options->subdir = mem_strdup(SAVED_KEY);
 	options->saved = mem_printf("%s/%zu", saved_dir, n_clients);

@@ -42,12 +42,13 @@ def compiled(source):
     return program
 
 
-def fsbench(directory, workload, threads=1, depth=3, seconds=None, prefix=()):
+def fsbench(directory, workload, threads=1, depth=3, seconds=None, prefix=(), read_only=None):
     """A load for loads_in_turn(). Each path is relative to `directory` and has `depth` parts.
 
-    A slice is much longer than one operation, which takes 10 ms with 64 writers. `prefix`: the command that starts the program."""
+    A slice is much longer than one operation, which takes 10 ms with 64 writers. `prefix`: the command that starts the program.
+    `read_only`: another mount of `directory`, through which the load reads."""
     return load(*prefix, "env", "-C", directory, compiled(HERE / "fsbench.c"), "-T", "-d", ".", "-D", depth, "-w", workload, "-t", threads,
-                "-s", seconds or (0.05 if threads <= 16 else 0.2), "-n", 5000000)
+                "-s", seconds or (0.05 if threads <= 16 else 0.2), "-n", 5000000, *(["-r", read_only] if read_only else []))
 
 
 def write_large_file(directory, mib):

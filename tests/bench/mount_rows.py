@@ -55,10 +55,9 @@ def read(systems: Systems) -> Iterator[Row]:
 
 def local(systems: Systems) -> Iterator[Row]:
     with systems.host() as host:
-        for name, workload in ("stat", "stat"), ("open, read, close", "read"), ("overwrite", "overwrite"):
-            a, b = loads_in_turn(fsbench(host.local, workload), fsbench(host.mount, workload), rounds=20)
-            yield Row(f"mount with `read=local`: {name}", "/s", a["ops_s"], "`read=available`", b["ops_s"],
-                      target=Target(least=0.5) if workload == "overwrite" else None)
+        for name, workload in ("stat", "stat"), ("open, read, close", "read"):
+            a, b = loads_in_turn(fsbench(host.mount, workload, read_only=host.local), fsbench(host.mount, workload), rounds=20)
+            yield Row(f"mount with `ro,read=local`: {name}", "/s", a["ops_s"], "the default mount", b["ops_s"])
 
 
 def overwrite(systems: Systems) -> Iterator[Row]:

@@ -24,7 +24,7 @@ class Host(NamedTuple):
     data: Path
     toml: Path
     mount: Path
-    local: Path  # a second mount, with read=local instead of read=available
+    local: Path  # a second mount, with ro,read=local
 
     @classmethod
     def below(cls, directory: Path) -> "Host":
@@ -79,7 +79,7 @@ def three_hosts(directory: Path) -> Iterator[dict[str, int]]:
             invitation = host.wait_ready().invitation
         harness.wait_for(lambda: list(host.members().values()) == ["voter"] * len(HOSTS), 30, "three voters", 0.1)
         command = Path(f"/proc/{cluster.host(MEASURED).processes()['raftfs']}/cmdline").read_text().split("\0")
-        options = command[command.index("-o") + 1].replace("read=available", "read=local")
+        options = command[command.index("-o") + 1] + ",ro,read=local"
         local = harness.Mount(directory, "local", ["--cluster", measured.toml], options, wait=False)
         stack.callback(local.kill)
         local.wait_answer()
