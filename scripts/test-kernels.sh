@@ -29,12 +29,12 @@ tests=(
 	test_syscalls.test_which_calls_change_which_times
 	test_outage_table.test_programs_with_locks
 	test_mapped_changes.
-	test_waiting_changes.test_changes_and_exclusive_locks_wait
-	test_waiting_changes.test_a_signal_that_ends
-	test_waiting_changes.test_a_handled_sighup
-	test_waiting_changes.test_sigkill_ends
-	test_reads_before_writes.test_a_change_walks
-	test_reads_before_writes.test_with_checked_permissions
+	test_waiting_calls.test_changes_locks_and_reads_wait
+	test_waiting_calls.test_status_df_and_stat
+	test_waits_and_signals.test_
+	test_current_reads.test_a_change_walks
+	test_current_reads.test_a_waiting_call_obeys
+	test_current_reads.test_with_checked_permissions
 )
 # Naming the files saves the guests from importing all tests.
 mapfile -t files < <(printf '%s.py\n' "${tests[@]%%.*}" | uniq)

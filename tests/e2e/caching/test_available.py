@@ -1,4 +1,4 @@
-"""-o read=available: without a quorum, the mount still comes up and answers reads, and marks them as stale."""
+"""-o ro,read=available: without a quorum, the mount still comes up and answers reads, and marks them as stale."""
 
 import fcntl
 import os
@@ -10,7 +10,7 @@ import time
 from harness import Mount, check, cluster_toml, equal, errno_of, is_mounted, limit, program, run, slow, text_of, wait_for
 from hosts import HostCluster
 from inotify_events import Watch
-from saved_copies import AVAILABLE, FAILS_SOON, IMPATIENT, describe, is_stale, status, wait_normal, wait_remembered, wait_saved
+from saved_copies import AVAILABLE, IMPATIENT, describe, is_stale, status, wait_normal, wait_remembered, wait_saved, wait_stale
 
 
 @limit(60)
@@ -25,11 +25,10 @@ def test_a_host_that_reboots_alone_reads_its_last_state(env):
         mount = cluster.mount("a", AVAILABLE, host=1, wait=False)
         wait_for(lambda: is_mounted(mount.path), 10, "the mount")
         began = time.monotonic()
-        equal(errno_of((mount / "color").write_text, "red"), "EROFS", "a write as the first request")
         equal((mount / "color").read_text(), "blue", "a read without a quorum")
         took = time.monotonic() - began
-        env.note(f"the write and the read took {took:.2f} s")
-        check(took < slow(2), f"the write and the read took {took:.2f} s")
+        env.note(f"the read took {took:.2f} s")
+        check(took < slow(2), f"the read took {took:.2f} s")
         equal(errno_of((mount / "new").mkdir), "EROFS", "mkdir without a quorum")
         equal(status(mount)["stale"], "since " + os.getxattr(mount / "color", "user.raft.stale").decode(), "the two marks")
         equal(mount.proc.said().count("reads are stale"), 1, "lines in the log")
@@ -37,7 +36,7 @@ def test_a_host_that_reboots_alone_reads_its_last_state(env):
         cluster.hosts.heal()
         cluster.start(2)
         wait_normal(mount)
-        (mount / "color").write_text("green")
+        cluster.ctl("set", "color", "green")
         equal((mount / "color").read_text(), "green", "a read with a quorum")
         check("stale" not in status(mount), "the status still says that reads are stale")
 
@@ -46,33 +45,21 @@ def test_a_host_that_reboots_alone_reads_its_last_state(env):
 def test_a_cut_off_host_without_a_node_reads_its_saved_copy(env):
     with HostCluster(env.dir / "cluster", n=1) as cluster:
         cluster.ctl("set", "color", "blue")
-        mount = cluster.mounts["a"] = Mount(cluster.directory, "a", ["--cluster", cluster.toml], FAILS_SOON,
+        mount = cluster.mounts["a"] = Mount(cluster.directory, "a", ["--cluster", cluster.toml], IMPATIENT,
                                             env={"XDG_DATA_HOME": str(env.dir)}, inside=cluster.inside("client"))
         wait_normal(mount)
-        with open(mount / "color", "r+b", buffering=0) as f:
+        with open(mount / "color", "rb", buffering=0) as f:
             fcntl.flock(f, fcntl.LOCK_EX)
             wait_saved(cluster, mount)
             cluster.hosts.cut("client", 1)
-            check(errno_of(os.pwrite, f.fileno(), b"blue", 0) in ("ETIMEDOUT", "EROFS"), "a write into the cut succeeded")
+            wait_stale(mount)
             equal(f.read(), b"blue", "an open and locked file")
-            equal(errno_of(f.write, b"x"), "EROFS", "a write to an open file")
         with open(mount / "color") as f:
             equal(errno_of(fcntl.flock, f, fcntl.LOCK_EX | fcntl.LOCK_NB), "EROFS", "a new lock")
         cluster.hosts.heal()
         wait_normal(mount)
-        equal((mount / "color").read_text(), "blue", "the file after the refused write")
+        equal((mount / "color").read_text(), "blue", "the file after the outage")
         wait_for(lambda: b"color" not in cluster.ctl("lock", "list").stdout, 10, "the release of the closed file's lock")
-
-
-def test_a_change_that_was_sent_does_not_fail_with_erofs(env):
-    with env.cluster(1) as cluster:
-        mount = cluster.mount("a", f"{FAILS_SOON},saved={env.dir}/saved")
-        with open(mount / "color", "wb", buffering=0) as f:
-            cluster.pause(1)
-            wait_for(lambda: "(stopped)" in open(f"/proc/{cluster.nodes[1].pid}/status").read(), 5, "the node to stop")
-            equal(errno_of(f.write, b"blue"), "ETIMEDOUT", "a write that the node may still apply")
-            cluster.resume(1)
-            wait_normal(mount)
 
 
 @limit(60)
@@ -135,11 +122,12 @@ def test_a_file_that_does_not_fit_into_the_saved_copy_is_an_error(env):
 def test_a_locked_file_is_not_read_from_an_older_copy(env):
     with env.cluster(1) as cluster:
         cluster.ctl("set", "counter", "1")
-        mount = cluster.mount("a", f"{FAILS_SOON},saved={env.dir}/saved")
+        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved")
+        writer = cluster.mount("writer")
         wait_saved(cluster, mount)
-        with open(mount / "counter", "r+b", buffering=0) as f:
+        with open(mount / "counter", "rb", buffering=0) as f:
+            (writer / "counter").write_text("2")
             fcntl.flock(f, fcntl.LOCK_EX)
-            f.write(b"2")
             cluster.kill(1) # nearly always before the copy has the write
             if errno_of(os.pread, f.fileno(), 1, 0) != "ETIMEDOUT":
                 equal(os.pread(f.fileno(), 1, 0), b"2", "the locked file")
@@ -155,7 +143,7 @@ def test_a_host_that_the_nodes_refuse_does_not_read_its_saved_copy(env):
         cluster.kill(1)
         cluster.toml.write_text(cluster_toml("other", cluster.ports, data="./data-other"))
         cluster.start(1)
-        wait_for(lambda: errno_of((mount / "color").read_text) == "ETIMEDOUT", 10, "reads to fail")
+        wait_for(lambda: errno_of((mount / "color").read_text) == "EACCES", 10, "reads to fail")
 
 
 def test_the_saved_copy_is_read_while_a_node_answers_at_the_address_of_another(env):
@@ -213,7 +201,7 @@ def test_a_mount_without_any_data_shows_no_empty_directory(env):
             equal(errno_of(os.stat, mount / "color"), "ETIMEDOUT", f"a lookup in the empty {name}")
 
 
-def test_an_election_that_outlasts_the_patience_fails_no_write(env):
+def test_an_election_that_outlasts_the_patience_makes_no_read_stale(env):
     with env.cluster(start=False) as cluster:
         timing = ["election_timeout_ms = { min = 1000, max = 1500 }"]
         cluster.toml.write_text(cluster_toml(cluster.name, cluster.ports, raft=timing))
@@ -221,7 +209,8 @@ def test_an_election_that_outlasts_the_patience_fails_no_write(env):
         cluster.wait_ready()
         mount = cluster.mount("a", AVAILABLE + ",patience=0.6")
         cluster.kill(cluster.wait_leader())
-        (mount / "color").write_text("blue")
+        cluster.ctl("set", "color", "blue")
+        equal((mount / "color").read_text(), "blue", "a read after the election")
         check("reads are stale" not in mount.proc.said(), "the election made the mount stale")
 
 

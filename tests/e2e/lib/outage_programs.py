@@ -16,16 +16,17 @@ import re
 import shlex
 import shutil
 import signal
+import sys
 import threading
 import time
 from pathlib import Path
 
 from callers import Console, sqlite
-from harness import Proc, check, equal, run, text_of, wait_for
+from harness import KERNEL, Proc, check, equal, run, text_of, wait_for
 from lock_checks import try_flock
 
 PAUSE_SECONDS = 0.2  # between two records
-RECORD_SECONDS = 90  # longer than each outage
+RECORD_SECONDS = 180  # longer than each outage
 RECORDS_AFTERWARDS = 3
 PORTS = itertools.count(5000)
 GIT = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull, "GIT_AUTHOR_NAME": "a", "GIT_AUTHOR_EMAIL": "a@example.org",
@@ -61,6 +62,10 @@ class Program(threading.Thread):
         self.host, self.other, self.dir, self.other_dir, self.scratch = host, other, host / name, other / name, scratch
         self.console, self.server, self.error, self.count, self.last = None, None, None, 0, None
         self.port = next(PORTS)
+
+    @classmethod
+    def prepare(cls, directory):
+        """Create in a local directory what all programs of this kind start with."""
 
     def run(self):
         try:
@@ -102,6 +107,10 @@ class Program(threading.Thread):
         signal_all(with_descendants(self.pids()), signal.SIGKILL)
 
     # servers
+
+    def copy_template(self):
+        done = run(["cp", "-aT", self.template, self.dir], self.scratch, 120)
+        check(done.returncode == 0, text_of(done))
 
     def log_on(self, host):
         return self.scratch / f"on-{host.name}.log"
@@ -340,8 +349,7 @@ class Postgres(Program):
         return [self.tool("psql"), "-XqAt", "-h", "127.0.0.1", "-p", self.port, "-U", "postgres"]
 
     def open(self):
-        done = run(["cp", "-aT", self.template, self.dir], self.scratch, 120)
-        check(done.returncode == 0, text_of(done))
+        self.copy_template()
         self.serve(self.host, self.dir)
         return Console([*self.host.inside, *self.psql()], r"\echo {}")
 
@@ -355,4 +363,77 @@ class Postgres(Program):
         return records
 
 
-PROGRAMS = (Postgres, Redis, Sqlite, SqliteWal, Git, Rsync, Rsyslog, Echo, FlockHolder)
+class MariaDb(Program):
+    TITLE = "MariaDB"
+    LOGGED_ERROR = r"\[ERROR\].*|\[Warning\] InnoDB: (Retry|.*failed).*|InnoDB: Starting crash recovery.*"
+    # Small files, and no system tables: the test copies the directory for each event.
+    SETTINGS = ["--no-defaults", "--user=root", "--skip-grant-tables", "--innodb-buffer-pool-size=8M", "--innodb-log-file-size=4M",
+                "--innodb-data-file-path=ibdata1:3M:autoextend", "--innodb-temp-data-file-path=ibtmp1:3M:autoextend",
+                "--innodb-autoextend-increment=1", "--innodb-undo-tablespaces=0", "--innodb-stats-persistent=0"]
+    template = None
+
+    @classmethod
+    def prepare(cls, directory):
+        cls.template = directory / "data-mariadb"
+        cls.template.mkdir()
+        setup = b"create database db;\ncreate table db.records(n int) engine=innodb;\n"
+        done = run([find("mariadbd"), *cls.SETTINGS, f"--datadir={cls.template}", "--bootstrap"], directory, 120, data=setup)
+        equal(done.returncode, 0, f"exit code of mariadbd --bootstrap: {text_of(done)}")
+
+    def serve(self, host, directory):
+        argv = [find("mariadbd"), *self.SETTINGS, f"--datadir={directory}", "--bind-address=127.0.0.1", f"--port={self.port}", "--socket=",
+                f"--tmpdir={self.scratch}"]
+        self.start_server(host, argv, lambda: "ready for connections" in self.server.said())
+
+    def client(self):
+        return [find("mariadb"), "--no-defaults", "-NBn", "--skip-ssl", "--skip-reconnect", "-h", "127.0.0.1", "-P", self.port, "db"]
+
+    def open(self):
+        self.copy_template()
+        self.serve(self.host, self.dir)
+        return Console([*self.host.inside, *self.client()], "select '{}';")
+
+    def command(self, number):
+        return f"insert into records values ({number});"
+
+    def read(self):
+        self.serve(self.other, self.other_dir)
+        records = self.output_of(*self.client(), "-e", "select n from records order by n").split()
+        self.stop_server()
+        return records
+
+
+class Lmdb(Program):
+    """LMDB reads through a shared mapping, and writes with pwrite(2). Each record counts the earlier ones."""
+
+    TITLE = "LMDB"
+    WRITER = """
+import lmdb, sys
+db = lmdb.open(sys.argv[1])
+for line in sys.stdin:
+    if line.strip() != "store":
+        print(line, end="", flush=True)
+        continue
+    with db.begin(write=True) as txn:
+        number = sum(1 for _ in txn.cursor()) + 1
+        txn.put(b"%06d" % number, str(number).encode().ljust(3000))
+    print(number, flush=True)
+"""
+    READER = "import lmdb, sys; print(*(value.decode() for _, value in lmdb.open(sys.argv[1]).begin().cursor()))"
+
+    def open(self):
+        return Console([sys.executable, "-c", self.WRITER, self.dir], "{}")
+
+    def command(self, number):
+        return "store"
+
+    def answer(self, number):
+        return str(number)
+
+    def read(self):
+        return self.output_of(sys.executable, "-c", self.READER, self.other_dir).split()
+
+
+PROGRAMS = (Postgres, MariaDb, Redis, Sqlite, SqliteWal, Git, Rsync, Rsyslog, Echo, FlockHolder)
+if KERNEL >= (6, 6):  # older kernels need the mount option mmap=
+    PROGRAMS += (Lmdb,)

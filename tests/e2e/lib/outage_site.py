@@ -1,8 +1,8 @@
 """A small cluster with a mount that a test can cut off, and the calls that the tests in outages/ make on it.
 
-    with OutageSite(env, "timeout=4") as site:
+    with OutageSite(env) as site:
         app = site.caller()                 # callers.py
-        site.begin_outage()                 # site.here has no network now, and its reads are stale
+        site.begin_outage()                 # site.here has no network now, and its calls wait
         app.begin(append, site.here / "log", "x")
         (site.there / "other").touch()      # this mount still reaches the cluster
         site.end_outage()
@@ -11,37 +11,55 @@
 import ctypes
 import fcntl
 import os
+import re
 
 from callers import Caller
-from harness import LIBC, equal, wait_for
+from harness import LIBC, equal, errno_of, wait_for
 from hosts import HostCluster
-from saved_copies import is_stale, wait_normal, wait_saved
+from saved_copies import IMPATIENT, status, wait_saved
 
 SHORT_SESSION_MS = 2000
 
 
-def available(directory, name="here"):
-    """The options that `raftctl join` gives a mount on a host without a node, with a shorter patience."""
-    return f"read=available,patience=0.4,saved={directory}/data-saved-{name}"
+def waiting_seconds(mount):
+    """{process id: how long its call has waited}, as .raft/status shows them."""
+    lines = re.findall(r"(?m)^waiting_call: .*?\(process (\d+)\) has waited (\d+) s", (mount / ".raft/status").read_text())
+    return {int(pid): int(seconds) for pid, seconds in lines}
 
 
-def wait_stale(mount):
-    wait_for(lambda: is_stale(mount.path), 15, "stale reads", every=0.05)
+def wait_waiting(mount):
+    """Wait until some call has waited for a second. The mount then knows of the outage."""
+    wait_for(lambda: any(waiting_seconds(mount).values()), 15, f"a call to wait in the mount {mount.name}", every=0.05)
+
+
+def wait_outage(mount):
+    """Wait until a mount without a majority no longer answers from its cache, and knows of the outage."""
+    wait_for(lambda: not status(mount).get("lease", "").startswith("valid"), 15, "the cache lease to expire", every=0.05)
+    probe = Caller().begin(os.stat, mount / "probe")
+    wait_for(lambda: probe.has_answer() or waiting_seconds(mount).get(probe.pid), 15, "a lookup to wait", every=0.05)
+    if probe.has_answer():
+        equal(probe.result("the lookup"), "ETIMEDOUT", "a lookup without a majority")
+    probe.end()
 
 
 class OutageSite(HostCluster):
     def __init__(self, env, options="", files=None, session_ms=10000, nodes=1, host="client"):
-        """`here` runs on `host`, with read=available and `options`. `files` is {path: text}; `here` can read them in an outage."""
+        """`here` runs on `host`, with `options`. `files` is {path: text}."""
         super().__init__(env.dir / "cluster", nodes, more=f"\n[client]\nsession_timeout_ms = {session_ms}\n")
         self.cut_host, self.callers = host, []
         self.there = self.mount("there", host="control")
         for path, text in (files or {}).items():
             (self.there / path).parent.mkdir(parents=True, exist_ok=True)
             (self.there / path).write_text(text)
-        reading = available(self.directory) if host == "client" else "read=available,patience=0.4"
-        self.here = self.mount("here", ",".join(filter(None, [reading, options])), host=host)
-        if host == "client":
-            wait_saved(self, self.here)
+        self.here = self.mount("here", options, host=host)
+
+    def mount_copy(self, options=""):
+        """A mount with ro,read=available beside `here`. On a host without a node, it has a saved copy."""
+        if self.cut_host in self.ids:
+            return self.mount("copy", f"{IMPATIENT},{options}".rstrip(","), host=self.cut_host)
+        copy = self.mount("copy", f"{IMPATIENT},saved={self.directory}/data-saved,{options}".rstrip(","), host=self.cut_host)
+        wait_saved(self, copy)
+        return copy
 
     def caller(self):
         self.callers.append(Caller())
@@ -59,11 +77,11 @@ class OutageSite(HostCluster):
 
     def begin_outage(self):
         self.cut()
-        wait_stale(self.here)
+        wait_outage(self.here)
 
     def end_outage(self):
         self.hosts.heal()
-        wait_normal(self.here)
+        wait_for(lambda: errno_of(os.listdir, self.here.path) == "ok", 15, "the mount to answer again")
 
     def watch_session(self, name="alive"):
         """Create an ephemeral file through `here`. Returns a function that waits until the file has vanished with its session."""
@@ -106,6 +124,13 @@ def append(path, text):
 def overwrite(path, text):
     """As the shell's >."""
     write_by_path(path, text, os.O_TRUNC)
+
+
+def become(uid):
+    """For a Caller. The user must be able to reach the mount: see let_in() in users.py."""
+    os.setgroups([])
+    os.setresgid(uid, uid, uid)
+    os.setresuid(uid, uid, uid)
 
 
 def read_text(path):

@@ -1,4 +1,4 @@
-"""Mounts with -o read=available: their options, their state, and waiting for their saved copy."""
+"""Mounts with -o ro,read=available: their options, their state, and waiting for their saved copy."""
 
 import os
 import stat
@@ -6,9 +6,8 @@ import stat
 from harness import check, errno_of, wait_for
 
 # With this timeout, a request that waits for the cluster by mistake exceeds the time limit of its test.
-AVAILABLE = "read=available,timeout=600"
+AVAILABLE = "ro,read=available,timeout=600"
 IMPATIENT = AVAILABLE + ",patience=0.4"
-FAILS_SOON = "read=available,patience=0.4,timeout=3"  # changes give up early in an outage
 
 
 def status(mount):
@@ -19,6 +18,10 @@ def is_stale(path):
     result = errno_of(os.getxattr, path, "user.raft.stale")
     check(result in ("ok", "ENODATA"), f"reading user.raft.stale of {path}: {result}")
     return result == "ok"
+
+
+def wait_stale(mount):
+    wait_for(lambda: is_stale(mount.path), 15, "stale reads", every=0.05)
 
 
 def wait_normal(mount):

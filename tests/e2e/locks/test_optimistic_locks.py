@@ -11,7 +11,7 @@ from handovers import hand_over
 from harness import FULL, Proc, check, equal, limit, slow, wait_for
 from limited_rights import check_last_error, mount_as, restricted
 from locker import Locker
-from saved_copies import FAILS_SOON, IMPATIENT, is_stale, status, wait_normal, wait_saved
+from saved_copies import IMPATIENT, is_stale, status, wait_normal, wait_saved
 
 TRANSFERS = """
 import random, sqlite3, sys, time
@@ -149,7 +149,7 @@ def test_in_an_outage_readers_get_locks_but_no_unfinished_work(env):
         wait_saved(cluster, mounts[1])
         writers[1]("flock", "UN")
         wait_normal(mounts[0])
-        early = stack.enter_context(opened(mounts[0] / "conf", os.O_RDWR))
+        early = stack.enter_context(opened(mounts[0] / "conf"))
         equal(early("range", "R", 0, 1), None, "a lock before the outage")
         first = stack.enter_context(opened(mounts[1] / "conf"))
         wait_saved(cluster, mounts[1])
@@ -166,7 +166,7 @@ def test_in_an_outage_readers_get_locks_but_no_unfinished_work(env):
         cluster.start(2)
         cluster.wait_ready()
         wait_normal(mounts[0])
-        equal([early("range", "WW", 0, 1), early("write", "x"), early("range", "U", 0, 0)], [None, 1, None], "writing after the outage")
+        equal([early("read"), early("range", "U", 0, 0)], ["blue", None], "reading and unlocking after the outage")
         equal(first("flock", "UN"), None, "unlocking")
         wait_for(lambda: b"conf" not in cluster.ctl("lock", "list").stdout, 20, "the cluster to have no lock of the readers")
 
@@ -175,14 +175,10 @@ def test_in_an_outage_readers_get_locks_but_no_unfinished_work(env):
 def test_broken_bytes_stay_fenced_when_their_owner_locks_some_of_them_in_an_outage(env):
     with env.cluster(2) as cluster:
         here, there = cluster.mount("here", IMPATIENT), cluster.mount("there")
-
-        def wait_listed():
-            wait_for(lambda: b"conf" in cluster.ctl("lock", "list").stdout, 20, "the cluster to have the reader's lock")
-
         (there / "conf").write_text("0123456789")
-        with opened(here / "conf", os.O_RDWR) as reader, opened(there / "conf", os.O_RDWR) as writer:
+        with opened(here / "conf") as reader, opened(there / "conf", os.O_RDWR) as writer:
             equal(reader("range", "R", 0, 10), None, "a lock of all bytes")
-            wait_listed()
+            wait_for(lambda: b"conf" in cluster.ctl("lock", "list").stdout, 20, "the cluster to have the reader's lock")
             cluster.ctl("lock", "break", "conf")
             cluster.wait_agreed()
             cluster.kill(2)
@@ -190,8 +186,7 @@ def test_broken_bytes_stay_fenced_when_their_owner_locks_some_of_them_in_an_outa
             equal(reader("range", "R", 0, 5), None, "a lock of the first half in the outage")
             cluster.start(2)
             cluster.wait_ready()
-            wait_listed()
-            equal(reader("range", "RW", 0, 5), None, "a lock that waits for the end of the upgrade")
+            wait_normal(here)
             equal([writer("range", "WW", 5, 5), writer("write", "xxxxx", 5)], [None, 5], "changing the second half")
             equal(reader("read"), "ESTALE", "a read of the broken bytes")
             equal([reader("range", "U", 0, 0), reader("read")], [None, "01234xxxxx"], "a read without a lock")
@@ -200,9 +195,9 @@ def test_broken_bytes_stay_fenced_when_their_owner_locks_some_of_them_in_an_outa
 @limit(90)
 def test_the_saved_copy_shows_the_holder_of_a_broken_lock_no_later_change(env):
     with env.cluster(1) as cluster:
-        here, there = cluster.mount("here", f"{FAILS_SOON},saved={env.dir}/saved"), cluster.mount("there")
+        here, there = cluster.mount("here", f"{IMPATIENT},saved={env.dir}/saved"), cluster.mount("there")
         (there / "conf").write_text("old")
-        with opened(here / "conf", os.O_RDWR) as reader, opened(there / "conf", os.O_RDWR) as writer:
+        with opened(here / "conf") as reader, opened(there / "conf", os.O_RDWR) as writer:
             equal([reader("range", "R", 0, 3), reader("read")], [None, "old"], "reading under a lock")
             wait_for(lambda: b"conf" in cluster.ctl("lock", "list").stdout, 20, "the cluster to have the reader's lock")
             cluster.ctl("lock", "break", "conf")

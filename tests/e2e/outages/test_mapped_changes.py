@@ -7,7 +7,7 @@ import time
 
 from callers import all_wait, results_of
 from harness import LIBC, check, equal, limit, wait_for
-from outage_site import SHORT_SESSION_MS, OutageSite, checked, wait_stale
+from outage_site import SHORT_SESSION_MS, OutageSite, checked, wait_outage
 from saved_copies import status
 
 MS_SYNC, SYNC_FILE_RANGE_WRITE = 4, 2
@@ -56,7 +56,7 @@ def change_mappings_in_a_cut(site):
     site.cut()
     for app in apps.values():
         app(store, app.address, b"new")
-    wait_stale(site.here)
+    wait_outage(site.here)
     return apps
 
 

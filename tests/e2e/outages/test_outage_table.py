@@ -12,10 +12,10 @@ import signal
 import time
 from contextlib import contextmanager
 
-from harness import Failure, check, errno_of, limit, slow, wait_for
+from harness import Failure, check, equal, errno_of, limit, slow, wait_for
 from managed import ManagedCluster
 from outage_programs import PROGRAMS, Echo, FlockHolder, Postgres, Redis, Sqlite, SqliteWal, signal_all, with_descendants
-from saved_copies import is_stale
+from outage_site import waiting_seconds
 
 BEYOND_SESSION_SECONDS = 15
 RECORDS_BEFORE = 3
@@ -30,8 +30,7 @@ class Site:
 
     def wait_for_mounts(self):
         for host in self.a, self.b, self.web:
-            wait_for(lambda: errno_of((host / "probe").write_text, "") == "ok" and not is_stale(host.mount), 60,
-                     f"the mount of {host.name} to work", every=0.1)
+            wait_for(lambda: errno_of((host / "probe").write_text, "") == "ok", 60, f"the mount of {host.name} to work", every=0.1)
 
     def make_leader(self, host):
         def leads():
@@ -93,6 +92,7 @@ EVENTS = {
     "cut 3 s": cut(3),
     "cut 8 s": cut(8),
     "cut 40 s": cut(40),
+    "cut 120 s": cut(120),
     "leader cut 8 s": cut_off_the_leader,
     "majority stalls": stall_the_majority,
     "nodes restart": restart_all_nodes,
@@ -147,11 +147,15 @@ def render(table):
     return "\n".join(text + [f"[{number}] {error}" for error, number in numbers.items()])
 
 
-def check_table(env, events, kinds=PROGRAMS):
+def prepare(env, kinds):
     for folder in env.dir.parent, env.dir:  # PostgreSQL does not run as root
         os.chmod(folder, 0o755)
-    if Postgres in kinds:
-        Postgres.prepare(env.dir)
+    for kind in kinds:
+        kind.prepare(env.dir)
+
+
+def check_table(env, events, kinds=PROGRAMS):
+    prepare(env, kinds)
     table = {}
     try:
         for event in events:  # each has a new cluster, because nodes treat a link that keeps breaking as degraded
@@ -178,6 +182,26 @@ def test_programs_with_locks_and_mappings_run_through_a_cut_and_a_freeze(env):
     check_table(env, ["cut 8 s", "host frozen"], (Redis, Sqlite, SqliteWal, Echo, FlockHolder))
 
 
-@limit(1200)
+@limit(1800)
 def test_the_whole_table(env):
     check_table(env, [event for event in EVENTS if event != "cut 3 s"])
+
+
+@limit(180)
+def test_postgresql_survives_a_query_that_is_cancelled_in_an_outage(env):
+    prepare(env, [Postgres])
+    with ManagedCluster(env.dir, namespaces=["a"], quick_end=True) as cluster:
+        host = cluster.host("a").init()
+        db = Postgres(host, host, "db", env.dir)
+        db.dir.mkdir()
+        db.console = db.open()
+        backend = int(db.console("begin; insert into records values (1); select pg_backend_pid();", 60))
+        with stopped([host.processes()["raftd"]]):
+            db.console.begin("commit;")
+            wait_for(lambda: backend in waiting_seconds(host), 15, "the commit to wait", every=0.1)
+            os.kill(backend, signal.SIGINT)  # as the server does for a cancel request
+            db.console.has_answer(2)
+        equal(db.console.result("the commit"), "", "the output of the commit")
+        db.store(2)
+        db.close()
+        equal((db.logged_error(), db.read()), (None, ["1", "2"]), "the error in the log, and the records")

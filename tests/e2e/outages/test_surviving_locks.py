@@ -8,7 +8,7 @@ from callers import all_wait, results_of, sqlite
 from harness import Skipped, check, equal, limit, wait_for
 from lock_checks import try_flock, try_lockf
 from outage_site import SHORT_SESSION_MS, OutageSite
-from saved_copies import status, wait_saved
+from saved_copies import status
 
 # name of the file: (the function that locks it, its argument, the function that tries an exclusive lock)
 LOCKS = {
@@ -87,21 +87,21 @@ def test_a_wanted_lock_passes_after_the_session_timeout_and_its_holder_is_fenced
 
 
 @limit(90)
-def test_a_holder_reads_through_an_outage_but_not_what_the_next_holder_writes(env):
+def test_a_holder_does_not_read_what_the_next_holder_writes(env):
     with OutageSite(env, files=FILES, session_ms=SHORT_SESSION_MS) as site:
         holders = hold_all(site)
-        wait_saved(site, site.here)
 
-        def read_under_locks():
-            return {name: app(os.pread, app.fd, 9, 0) for name, app in holders.items()}
+        def begin_reads():
+            return {name: app.begin(os.pread, app.fd, 9, 0) for name, app in holders.items()}
 
         site.begin_outage()
         equal(results_of({name: begin_rival(site, name, lock) for name, (lock, _, _) in LOCKS.items()}), dict.fromkeys(LOCKS), "locking")
         for name in LOCKS:
             (site.there / name).write_text("new")
-        equal(read_under_locks(), dict.fromkeys(LOCKS, b"old"), "the reads in the outage")
+        all_wait(begin_reads())
         site.end_outage()
-        equal(read_under_locks(), dict.fromkeys(LOCKS, "ESTALE"), "the reads after the outage")
+        equal(results_of(holders), dict.fromkeys(LOCKS, "ESTALE"), "the reads that have waited")
+        equal(results_of(begin_reads()), dict.fromkeys(LOCKS, "ESTALE"), "the reads after the outage")
         equal(read_all(site.here), dict.fromkeys(LOCKS, "new"), "the reads of a program without a lock")
 
 
