@@ -234,7 +234,7 @@ def make_saved(version):
     cluster = SampleCluster(HOME, 1)
     cluster.start()
     cluster.wait_ready()
-    writer, options = cluster.mount("writer", "acl"), f"acl,read=available,patience=0.1,saved={HOME}/saved"
+    writer, options = cluster.mount("writer", "acl"), f"acl,ro,read=available,patience=0.1,saved={HOME}/saved"
     features_of_sample(cluster, "writer").prepare()
     for name in ("first", "appended"):  # the copy begins with the first directory, and gets the second as changes
         create_files(writer / name, cluster.output)

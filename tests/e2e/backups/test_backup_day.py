@@ -5,14 +5,14 @@ import os
 import re
 import shutil
 import signal
-import subprocess
 
 from backup_tools import back_up, new_key, on_terminal, unfinished_files
 from commands import says
-from harness import Proc, check, equal, limit, program, run, wait_for
+from harness import Proc, check, equal, errno_of, limit, program, run, wait_for
 from make_trees import fill
 from managed import ManagedCluster
 from rclone import SECRET, define_remote, fake_rclone
+from saved_copies import wait_stale
 from trees import tree
 
 
@@ -122,25 +122,26 @@ def test_a_host_reads_its_saved_copy_until_it_joins_the_restored_cluster(env):
         a = cluster.host("a").init()
         a.ctl("set", "color", "blue")
         web = cluster.host("web").join(a.invite("--role", "client"), "--mount-only")
+        copy = web.add_copy()
         a.ctl("backup", env.dir / "backup")
-        wait_for(lambda: any(b"blue" in file.read_bytes() for file in (web.data / "saved").rglob("*") if file.is_file()), 30, "the copy")
+        wait_for(lambda: b"blue" in web.saved_bytes(), 30, "the copy")
         lose(a)
         a.init("--restore", env.dir / "backup")
         a.ctl("set", "color", "green")
         web.wait_said("rejects this program, or is rejected by it")
-        wait_for(lambda: subprocess.run(["getfattr", "-n", "user.raft.stale", web / "color"], capture_output=True).returncode == 0, 20,
-                 "stale reads")
-        equal((web / "color").read_text(), "blue", "the file after the restore")
+        wait_stale(copy)
+        equal((copy / "color").read_text(), "blue", "the file after the restore")
         web.stop()
 
         invitation = a.invite("--role", "client")
         a.ctl("token", "revoke", json.loads(a.ctl("token", "list", "--json"))["tokens"][-1]["id"])
         web.fail("join", *invitation, "--mount-only", code=4)
         web.start()
-        equal((web / "color").read_text(), "blue", "the file after a refused token and a restart")
+        equal((copy / "color").read_text(), "blue", "the file after a refused token and a restart")
         web.stop()
         web.join(a.invite("--role", "client"), "--mount-only")
         equal((web / "color").read_text(), "green", "the file after the join")
+        wait_for(lambda: errno_of((copy / "color").read_text) == "ok" and (copy / "color").read_text() == "green", 20, "the new copy")
 
 
 @limit(120)

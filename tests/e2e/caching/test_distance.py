@@ -26,7 +26,7 @@ def test_a_cached_read_needs_no_round_trip_and_a_write_on_the_leaders_host_one(e
         distance.set(ROUND_TRIP_S)
         cluster.start()
         leader = cluster.wait_leader(seconds=20)
-        near, far = cluster.mount("near", "read=available", host=leader), cluster.mount("far")
+        near, far = cluster.mount("near", host=leader), cluster.mount("far")
         names = (f"file-{i}" for i in count())
 
         def cached_file():

@@ -1,5 +1,4 @@
-"""-o read=local: the mount never answers with something older than what it has already read or written
-(docs/guide/outages.md)."""
+"""-o ro,read=local: the mount never answers with something older than what it has already read (docs/guide/outages.md)."""
 
 import fcntl
 import itertools
@@ -37,7 +36,7 @@ class Site:
 
     def __init__(self, cluster, name, options):
         self.writer = cluster.mounts.get("writer") or cluster.mount("writer", "cache=off")
-        self.local = cluster.mount(name, f"read=local,{options}".rstrip(","))
+        self.local = cluster.mount(name, f"ro,read=local,{options}".rstrip(","))
         self.numbers = itertools.count()
 
     def fresh(self, name="dir/file"):
@@ -67,19 +66,15 @@ def by_reading(here, there, fd):
     check((there / "marker").exists(), "a name that was never read is missing")
 
 
-def by_writing(here, there, fd):
-    os.write(fd, b"x")
-
-
 def by_locking(here, there, fd):
     fcntl.flock(fd, fcntl.LOCK_EX)
 
 
 def check_nothing_is_older(site):
-    ways = (by_reading, by_writing, by_locking)
-    for (what, (name, change)), way in itertools.product(CHANGES.items(), ways) if FULL else zip(CHANGES.items(), 2 * ways):
+    ways = (by_reading, by_locking)
+    for (what, (name, change)), way in itertools.product(CHANGES.items(), ways) if FULL else zip(CHANGES.items(), 3 * ways):
         here, there = site.fresh(name)
-        with open(there / "other", "ab") as f:
+        with open(there / "other") as f:
             warm(lambda: facts(there / name))
             held = os.open(there / "dir/file", os.O_PATH), os.open(here / "dir/file", os.O_PATH)
             change(here)
@@ -93,10 +88,9 @@ def check_nothing_is_older(site):
 def check_changed_modes(site):
     here, there = site.fresh()
     equal(as_user(there, STRANGER, lambda: facts("dir/file") is not None), "True", "stat(2) of another user")
-    with open(there / "other", "ab", buffering=0) as f:
-        warm(lambda: facts(there / "dir/file"))
-        (here / "dir").chmod(0o700)
-        f.write(b"x")
+    warm(lambda: facts(there / "dir/file"))
+    (here / "dir").chmod(0o700)
+    by_reading(here, there, None)
     check("EACCES" in as_user(there, STRANGER, lambda: os.stat("dir/file")), "another user can enter a directory that was closed")
 
 
@@ -111,18 +105,9 @@ def check_stopped_mount(site):
     check("\nlongest_revocation_wait_ms: 0.0\n" in (site.local / ".raft/status").read_text(), "a change has waited")
 
 
-def check_writing_uses_the_present_name(site):
-    for rotate in (lambda path: path.rename(path.with_name("rotated")), lambda path: path.unlink()):
-        here, there = site.fresh()
-        rotate(here / "dir/file")
-        with open(there / "dir/file", "a") as f:
-            f.write("new")
-        equal((here / "dir/file").read_text(), "new", "a file that was opened for appending after its rotation")
-
-
 def check_replaced_directories(site):
     """A link to a new directory replaces the old link, and the old directory is removed at once."""
-    for use in (lambda top: (top / "unread").read_text(), lambda top: (top / "seen").read_text(), lambda top: (top / "new").touch()):
+    for use in (lambda top: (top / "unread").read_text(), lambda top: (top / "seen").read_text()):
         here, there = site.fresh()
         for directory in ("dir", "next"):
             (here / directory).mkdir(exist_ok=True)
@@ -138,25 +123,6 @@ def check_replaced_directories(site):
         use(there / "link")
 
 
-def check_own_changes(site):
-    here, there = site.fresh()
-    with open(there / "dir/file", "w") as f:
-        for _ in range(3):
-            Call(facts, there / "dir/file").result()
-            equal(os.fstat(f.fileno()).st_size, 0, "the size after O_TRUNC")
-        f.write("newer")
-    warm(lambda: facts(there / "dir/file"))
-    with open(there / "dir/file") as f:
-        (there / "dir/file").rename(there / "renamed")
-        equal([facts(there / "dir/file"), facts(there / "renamed")], [None, facts(here / "renamed")], "names after a rename")
-        (there / "renamed").unlink()
-        equal((f.read(), os.fstat(f.fileno()).st_nlink), ("newer", 0), "a removed open file")
-    with open(there / "other") as f:
-        warm(lambda: facts(there / "other"))
-        os.setxattr(f.fileno(), "user.raft.owner", b"open")
-    equal(facts(there / "other"), None, "an owned file after close(2)")
-
-
 def check_mounts_below(site):
     here, there = site.fresh()
     (here / "dir/below").mkdir()
@@ -167,7 +133,7 @@ def check_mounts_below(site):
         warm(lambda: facts(there / "dir/below"))
         equal(errno_of(os.mkdir, here / "dir"), "EEXIST", "creating the directory again")
         (here / "dir").chmod(0o711)
-        (there / "other").write_text("x")
+        by_reading(here, there, None)
         equal((os.getcwd(), os.path.ismount("below")), (str(there / "dir"), True), "the working directory and the mount in it")
     finally:
         os.chdir("/")
@@ -181,8 +147,8 @@ def test_no_answer_is_older_than_what_the_mount_has_seen(env):
         for site in (plain, shared):
             check_nothing_is_older(site)
             check_replaced_directories(site)
-        for test in (check_changed_modes, check_writing_uses_the_present_name, check_own_changes, check_mounts_below):
-            test(shared)
+        check_changed_modes(shared)
+        check_mounts_below(shared)
         check_stopped_mount(plain)
 
 
@@ -191,7 +157,7 @@ def test_other_options_and_a_handover(env):
     with env.cluster(n=1) as cluster:
         site = Site(cluster, "local", "")
         here, there = site.fresh()
-        notified = cluster.mount("notified", "read=local,notify") / here.name
+        notified = cluster.mount("notified", "ro,read=local,notify") / here.name
         with Watch(notified / "dir") as watch:
             wait_for(lambda: replace(here / "dir/file", "old") or watch.read(), 10, "the first notification", every=0.05)
             for text in ("a", "bb", "ccc"):
@@ -205,13 +171,13 @@ def test_other_options_and_a_handover(env):
                       "a file after its notification")
 
         here, there = site.fresh()
-        with open(there / "other", "ab", buffering=0) as f:
-            call = Call(hand_over, site.local, "--cluster", cluster.toml, "-o", "read=local,cache=off")
+        with open(there / "other") as f:
+            call = Call(hand_over, site.local, "--cluster", cluster.toml, "-o", "ro,read=local,cache=off")
             old = site.local.proc
             while call.is_alive() and old.running():
                 facts(there / "dir/file")
             replace(here / "dir/file", "newer")
-            f.write(b"x")
+            by_locking(here, there, f.fileno())
             equal(facts(there / "dir/file"), facts(here / "dir/file"), "a file that was replaced after the handover")
         call.result()
         for _ in range(20):
@@ -250,41 +216,12 @@ def test_reads_send_one_request_each_time_the_cache_expires(env):
             check(int(status_of(site.local, "cache_bytes")) > 0, "a change of another file has emptied the cache")
 
 
-def retries_of_100_changes_and_reads(mount):
-    before = int(status_of(mount, "retries"))
-    for i in range(100):
-        (mount / mount.name).write_text(str(i))
-        equal((mount / mount.name).read_text(), str(i), "what this mount has written")
-    return int(status_of(mount, "retries")) - before
-
-
-@limit(90)
-def test_a_read_after_an_own_change_waits_for_no_follower(env):
-    """A follower refuses such a read, because it learns of the commit later. With three mounts, one probably reads from a follower."""
-    with env.cluster() as cluster:
-        for name in "abc":
-            mount = cluster.mount(name, "read=local")
-            wait_for(lambda: retries_of_100_changes_and_reads(mount) <= 10, 15, f"few retries of mount {name}")
-        leader = cluster.wait_leader()
-        (mount / "last").write_text("new")
-        cluster.pause(leader)
-        try:
-            equal((mount / "last").read_text(), "new", "a file whose change the leader has answered just before it hung")
-        finally:
-            cluster.resume(leader)
-
-
 @limit(60)
 def test_answers_follow_the_rights(env):
     with restricted(env) as cluster:
-        m = mount_as(cluster, "local", "read=local,allow_other")
+        m = mount_as(cluster, "local", "ro,read=local,allow_other")
         warm(lambda: facts(m / "apps/web/state"))
-        reader = mount_as(cluster, "reader", "read=local,allow_other", role="reader")
-        warm(lambda: facts(reader / "apps/web"))
         for _ in range(20):
-            for path in (m / "web/index", reader / "apps/web/state"):
-                equal(os.access(path, os.W_OK), False, f"access(2) of {path}, which may only be read")
-                facts(path)
             facts(m / "web/private")
             equal(opens(m / "web/private", os.O_RDONLY), "EACCES", "opening a closed directory")
         with open(m / "apps/web/state", "rb", buffering=0) as f:
@@ -302,7 +239,7 @@ def test_sizes_never_go_back_while_another_mount_writes(env, shared):
     top, _ = shared.fresh()
     for name in "xy":
         (top / name).touch()
-    mount = Mount(env.dir, "local", ["--cluster", shared.cluster.toml], "read=local")
+    mount = Mount(env.dir, "local", ["--cluster", shared.cluster.toml], "ro,read=local")
     rounds, there = 2000 if FULL else 100, mount / top.name
 
     def append():
@@ -330,7 +267,7 @@ def test_no_call_fails_while_another_mount_replaces_the_parts_of_its_path(env, s
     (top / "dir").mkdir()
     (top / "link").symlink_to("dir")
     replace(top / "dir/file", "00")
-    mount = Mount(env.dir, "local", ["--cluster", shared.cluster.toml], "read=local,allow_other")
+    mount = Mount(env.dir, "local", ["--cluster", shared.cluster.toml], "ro,read=local,allow_other")
     path, results = mount / top.name / "link/file", set()
 
     def change():
@@ -346,7 +283,7 @@ def test_no_call_fails_while_another_mount_replaces_the_parts_of_its_path(env, s
         wait_for(lambda: ask_node(mount.path) or path.exists(), 10, "the file")
         warm(lambda: os.lstat(path.parent))
         writer = Call(change)
-        calls = (path.stat, lambda: equal(len(set(path.read_text())), 1, "versions in one read"), lambda: path.open("a").close())
+        calls = (path.stat, lambda: equal(len(set(path.read_text())), 1, "versions in one read"))
         for user in [Call(use, call) for call in calls] + [writer]:
             user.join()
             user.result()
@@ -360,7 +297,7 @@ def test_a_mount_that_only_reads_leaves_a_node_that_was_removed_in_its_absence(e
     with env.cluster(3) as cluster:
         cluster.ctl("set", "file", "old")
         cluster.wait_agreed()
-        mount = cluster.mount("local", "read=local")
+        mount = cluster.mount("local", "ro,read=local")
         wait_for((mount / "file").exists, 10, "the file")
         cluster.kill(2, 3)
         equal((mount / "file").read_text(), "old", "what node 1 has")
@@ -376,10 +313,11 @@ def test_a_mount_that_only_reads_leaves_a_node_that_was_removed_in_its_absence(e
 def test_a_reader_under_a_broken_lock_gets_an_error_for_a_changed_file(env):
     with env.cluster(1) as cluster:
         site = Site(cluster, "local", "")
-        for lock in fcntl.flock, fcntl.lockf:
+        for lock, how in (fcntl.flock, fcntl.LOCK_EX), (fcntl.lockf, fcntl.LOCK_SH):
             here, there = site.fresh()
-            with open(there / "other", "r+") as f:
-                lock(f, fcntl.LOCK_EX)
+            with open(there / "other") as f:
+                lock(f, how)
+                wait_for(lambda: f"{here.name}/other".encode() in cluster.ctl("lock", "list").stdout, 20, "the cluster to have the lock")
                 cluster.ctl("lock", "break", f"{here.name}/other")
                 (here / "other").write_text("new")
                 ask_node(site.local.path)
@@ -391,6 +329,6 @@ def test_contents_that_the_history_lacks_give_an_error(env):
         cluster.ctl("set", "secret", "old")
         cluster.ctl("snapshot", "create", "s")
         cluster.ctl("destroy", "--yes", "secret")
-        history = cluster.mount("local", "read=local") / ".raft/history"
+        history = cluster.mount("local", "ro,read=local") / ".raft/history"
         equal([opens(history / "s/secret", os.O_RDONLY), errno_of(os.listdir, history / "yesterday")], ["ENODATA"] * 2,
               "destroyed contents, and a time before the history")

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from etcd_api import api_address
 from etcdctl import Etcdctl
 from file_calls import write
+from handovers import raftfs_of
 from harness import FULL, Cluster, Proc, check, equal, free_ports, limit, program, run, slow, text_of, wait_for
 from hosts import Hosts
 from managed import ManagedCluster
@@ -64,7 +65,8 @@ def test_one_host_and_then_all_hosts_of_a_cluster_from_init_move(env):
         nodes = a, b, c = cluster.grow("a", "b", "c")
         web = cluster.host("web").join(a.invite(), "--mount-only")
         (a / "kept").write_text("from before")
-        mounts = [host.processes()["raftfs"] for host in (a, b, web)]
+        copy_of_c, copy_of_web = c.add_copy(), web.add_copy()
+        mounts = [raftfs_of(mount) for mount in (a, b, web, copy_of_web)]
 
         # One host boots with a new address. Its node waits, and no tool harms its data.
         c.kill()
@@ -87,17 +89,17 @@ def test_one_host_and_then_all_hosts_of_a_cluster_from_init_move(env):
         check("no other node responds yet" in said, said)
         move_all((a, "10.77.0.2"), (b, "10.77.0.2"))
         check_moved(cluster, nodes, [web])
-        equal([host.processes()["raftfs"] for host in (a, b, web)], mounts, "the processes of the mounts")
-        check("come from the node on this host" in c.wait_said("no quorum answers.*")[0], "the mount of c ignores its node")
+        equal([raftfs_of(mount) for mount in (a, b, web, copy_of_web)], mounts, "the processes of the mounts")
+        check("come from the node on this host" in c.wait_said("no quorum answers.*")[0], f"{copy_of_c.name} ignores its node")
         check(a.invite()[0] in [host.address for host in nodes], "a token names an old address")
         wait_for(lambda: not any((host.tls / "contacts").exists() for host in (a, b, c, web)), 15, "the contacts to be deleted")
 
         # The saved copy of a mount is still valid, although it has no address in common with the cluster.
-        wait_for(lambda: b"from before" in b"".join(path.read_bytes() for path in (web.data / "saved").iterdir()), 15, "a saved copy")
+        wait_for(lambda: b"from before" in web.saved_bytes(), 15, "a saved copy")
         for host in a, b, c, web:
             host.kill()
         web.start()
-        equal((web / "kept").read_text(), "from before", "a file of the saved copy")
+        equal((copy_of_web / "kept").read_text(), "from before", "a file of the saved copy")
         if FULL:
             for host in nodes:
                 host.start()

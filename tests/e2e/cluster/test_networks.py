@@ -24,13 +24,8 @@ def wait_for_clean_doctor(host):
 
 
 def write_and_read(host, text):
-    def reads():
-        try:
-            return (host / "turn").read_text() == text
-        except FileNotFoundError:  # the mount is still stale
-            return False
     host.ctl("set", "turn", text, "--timeout", slow(30))
-    wait_for(reads, 20, f"the write in the mount of {host.name}")
+    equal((host / "turn").read_text(), text, f"the write in the mount of {host.name}")
 
 
 def check_two_servers_and_a_witness(a, b, w):

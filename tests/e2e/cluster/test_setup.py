@@ -12,8 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from callers import Caller, all_wait
 from harness import check, equal, errno_of, limit, program, run, slow, wait_for
 from managed import ManagedCluster
+from saved_copies import is_stale, wait_normal
 
 
 def color(host):
@@ -30,10 +32,6 @@ def paint(host, value):
 
 def wait_color(host, value, seconds=10):
     wait_for(lambda: color(host) == value, seconds, f"{value} on {host.name}")
-
-
-def is_stale(host):
-    return errno_of(os.getxattr, host / "color", "user.raft.stale") == "ok"
 
 
 def check_voters(host, *ids):
@@ -106,6 +104,7 @@ def test_rebuild_upgrade_and_a_restart_without_a_quorum(env):
         said = b.ctl("upgrade")
         check("this host runs the installed version" in said and "still need" not in said, f"upgrade printed: {said}")
         equal({name for name, pid in b.processes().items() if pid != before[name]}, {"raftd", "raftfs"}, "restarted programs")
+        copy = b.add_copy()
 
         wait_for(lambda: len({n["applied"] for n in json.loads(a.ctl("status", "--json"))["nodes"]}) == 1, 10, "all nodes to apply the write")
         b.stop()
@@ -113,13 +112,15 @@ def test_rebuild_upgrade_and_a_restart_without_a_quorum(env):
         c.kill()
         b.start()
         with within(2, "the read"):
-            equal(color(b), "blue", "the color without a quorum")
-        check(is_stale(b), "the file is not marked as stale")
-        with within(2, "the write"):
-            equal(errno_of((b / "color").write_text, "red"), "EROFS", "a write without a quorum")
+            equal(color(copy), "blue", "the color in the read-only mount")
+        check(is_stale(copy / "color"), "the file is not marked as stale")
+        lister = Caller().begin(os.listdir, b.mount)
+        all_wait({"a listing of the main mount": lister})
         a.start() # the quorum needs the rebuilt node
+        equal(lister.result("the listing"), ["color"], "the listing")
+        lister.end()
         paint(b, "green")
-        wait_for(lambda: not is_stale(b), 10, "the mark to disappear")
+        wait_normal(copy)
 
 
 @limit(60)

@@ -131,14 +131,16 @@ def test_rights_limit_the_table(env):
         cluster.start()
         cluster.wait_ready()
         ctl, web = with_history(cluster), User(cluster, "client", "web")
-        m = cluster.mount("a", f"cert={cluster.tls}/client-web.pem,key={cluster.tls}/client-web.key,{IMPATIENT},saved={env.dir}/saved")
+        as_web = f"cert={cluster.tls}/client-web.pem,key={cluster.tls}/client-web.key"
+        m, writer = cluster.mount("a", f"{as_web},{IMPATIENT},saved={env.dir}/saved"), cluster.mount("writer", as_web)
         wait_saved(cluster, m)
         equal(len(table(m)), 6, "keys before the rules")
         ctl("access grant web read app")
         ctl("access revoke everyone /")
         ctl("snapshot create s")
         equal(sorted(table(m).values()), [b"long", b"slash"], "the keys below app")
-        equal([read_errno(m / ".raft/keys/%2Fbare"), errno_of((m / ".raft/keys/%2Fapp%2F").unlink)], ["EACCES"] * 2, "without rights")
+        equal([read_errno(m / ".raft/keys/%2Fbare"), errno_of((writer / ".raft/keys/%2Fapp%2F").unlink)], ["EACCES"] * 2,
+              "without rights")
         for at in "", " --at s":
             equal(sorted(key["value"] for key in web.json("show" + at)), ["db", "long", "slash"], f"show{at}")
             web("get .raft/keys/%2Fbare" + at, code=4)

@@ -229,7 +229,7 @@ def check_probes_name_the_damage(c, id):
 def test_a_damaged_node_without_a_leader_answers_nothing_until_it_has_its_copy(env):
     with Fragile(env, check_interval_s=1) as c:
         c.change_members()  # so that node 1 can win the election if it has the longest log
-        mount = c.mount(options="read=local,cache=off,timeout=1")
+        mount = c.mount(options="ro,read=local,cache=off,timeout=1")
         c.stop(2, 3)
         wait_for(lambda: errno_of((mount / "conf/f0").read_bytes) == "ok", 10, "a local read from node 1")
         check(c.tls or not is_api_refused(c, 1), "the intact node refuses a request of etcd's API")

@@ -332,7 +332,7 @@ def old_backup(night):
 # ---- a cluster that was set up by hand ----
 
 class NightByHand(Night):
-    """One node, which the user nobody runs, and one mount."""
+    """One node, which the user nobody runs, a mount, and a read-only mount with a saved copy."""
 
     def __init__(self, env, cluster):
         self.machine = Machine(cluster)
@@ -347,10 +347,11 @@ class NightByHand(Night):
         for path in (cluster.tls, cluster.data(1).parent):
             self.type(self.machine, f"chown -R {NOBODY} {path}")
         self.type(self.machine, f"runuser -u nobody -- raftd --cluster {cluster.toml} --id 1")
-        self.mount = cluster.mount("a", f"read=available,saved={env.dir / 'saved'},saved_max=1").path
+        self.mount = cluster.mount("a").path
+        self.copy = cluster.mount("copy", f"ro,read=available,saved={env.dir / 'saved'},saved_max=1").path
 
     def mounts(self):
-        return [self.mount]
+        return [self.mount, self.copy]
 
     def kill_node(self):
         os.kill(int((self.cluster.data(1) / "LOCK").read_text().split()[0]), signal.SIGKILL)
@@ -459,6 +460,7 @@ def test_full_disks_and_missing_backups(env):
             ManagedCluster(env.dir, quick_end=True) as cluster:
         first = cluster.host("a").init()
         night = Night(env, cluster, [first, cluster.host("web").join(first.invitation, "--mount-only")])
+        night.places[1].add_copy()
         night.disk, night.web_disk = disk, web_disk
         night.go_through(chosen(DISKS))
 

@@ -64,7 +64,7 @@ def renew(api):
 def test_a_long_entry_causes_no_election_no_lost_lock_and_no_failed_write(env):
     cluster, switch, pages = make_slow_cluster(env)
     with cluster, ThreadPoolExecutor(3) as pool:
-        mount = cluster.mount(options="read=available,timeout=3")
+        mount, copy = cluster.mount(options="timeout=3"), cluster.mount("copy", "ro,read=available")
         holder, api = start_holder(cluster), cluster.api(cluster.follower())
         leader = cluster.wait_leader()
         term = cluster.status()[leader]["term"]
@@ -92,7 +92,7 @@ def test_a_long_entry_causes_no_election_no_lost_lock_and_no_failed_write(env):
         if quota.done():
             quota.result()  # raises the command's own error, if it has failed
         check(not quota.done(), "the entry was too short for this test")
-        equal([line for line in (mount / ".raft/status").read_text().splitlines() if line.startswith("stale: since")], [], "stale reads")
+        equal([line for line in (copy / ".raft/status").read_text().splitlines() if line.startswith("stale: since")], [], "stale reads")
         switch.unlink()
 
         quota.result()

@@ -73,16 +73,15 @@ def finish(env, argv, seconds, data=None):
     return done.stdout
 
 
-def has_saved(host, size):
-    facts = status(host)
+def has_saved(copy, size):
+    facts = status(copy)
     return int(facts["saved_bytes"].split()[0]) >= size and "saved_filling" not in facts and "saved_lacks" not in facts
 
 
-def store_and_save(a, far, size):
-    """Store a file, and wait until the saved copy of `far` no longer needs the link. Returns the contents."""
+def store(host, size):
+    """Returns the contents of the new file."""
     data = os.urandom(size)
-    (a / "large").write_bytes(data)
-    wait_for(lambda: has_saved(far, size), 30, "the saved copy", every=0.2)
+    (host / "large").write_bytes(data)
     return data
 
 
@@ -196,9 +195,10 @@ def test_a_leader_with_a_slow_uplink_hands_over_in_the_middle_of_an_entry(env):
 def test_small_writes_work_while_a_mount_saves_a_large_file_at_2_mbit(env):
     def write_until_saved():
         equal(errno_of((far / "small").write_text, "x"), "ok", "a small write")
-        return has_saved(far, 3 * MB)
+        return has_saved(copy, 3 * MB)
 
     with far_client(env) as (_, a, far, link):
+        copy = far.add_copy()
         link.set(kbit_s=2000, queue_ms=50)
         (a / "large").write_bytes(os.urandom(3 * MB))
         wait_for(write_until_saved, 45, "the saved copy", every=0.5)
@@ -214,7 +214,6 @@ def test_a_lock_and_small_writes_survive_when_a_fast_link_turns_slow(env):
         link.set(delay_ms=30)
         for _ in range(4):
             (far / "large").write_bytes(bytes(MB))
-        wait_for(lambda: has_saved(far, MB), 30, "the saved copy", every=0.2)
         check_writes_resume(env, far, time.monotonic(), pause_s=10, seconds=2)  # only small writes before the link slows down
         link.set(delay_ms=30, kbit_s=256, queue_ms=2000)
         with ThreadPoolExecutor() as pool:
@@ -245,16 +244,18 @@ def test_set_finishes_at_512_kbit(env):
 @limit(120)
 def test_get_finishes_at_512_kbit(env):
     with far_client(env) as (_, a, far, link):
-        data = store_and_save(a, far, MB)
+        data = store(a, MB)
         link.set(kbit_s=512)
         check(finish(env, ctl_argv(far, "get", "large"), 60) == data, "the value differs")
 
 
 def test_a_large_file_crosses_the_link_once_for_the_saved_copy_and_once_for_a_reader(env):
     with far_client(env) as (_, a, far, link):
+        copy = far.add_copy()
         link.set(delay_ms=20)
-        data = store_and_save(a, far, MB)
-        with open(far / "large", "rb", buffering=0) as file:
+        data = store(a, MB)
+        wait_for(lambda: has_saved(copy, MB), 30, "the saved copy", every=0.2)
+        with open(copy / "large", "rb", buffering=0) as file:
             check(b"".join(iter(lambda: file.read(131072), b"")) == data, "the file differs")
         check(link.carried_bytes() < 2.8 * MB, "the file has crossed the link a third time")
 
@@ -262,7 +263,7 @@ def test_a_large_file_crosses_the_link_once_for_the_saved_copy_and_once_for_a_re
 @limit(150)
 def test_a_join_waits_while_one_large_entry_crosses_the_link(env):
     with far_client(env) as (cluster, a, far, link):
-        store_and_save(a, far, MB)
+        store(a, MB)
         node = cluster.hosts["node"] = ManagedHost(env.dir, "node", None)
         node.inside = far.inside
         link.set(kbit_s=400)  # the entry takes 20 s, and a step of the join may be idle for three timeouts
@@ -276,7 +277,7 @@ def test_a_join_waits_while_one_large_entry_crosses_the_link(env):
 @limit(120)
 def test_a_given_timeout_limits_the_whole_call_although_bytes_move(env):
     with far_client(env) as (_, a, far, link):
-        data = store_and_save(a, far, MB)
+        data = store(a, MB)
         mount = Mount(env.dir, "impatient", ["--cluster", far.toml], "timeout=3", inside=far.inside)
         link.set(kbit_s=512)  # 1 MB takes 16 s
         for words in ("get", "large"), ("set", "other", "-"):
@@ -293,7 +294,7 @@ def test_a_given_timeout_limits_the_whole_call_although_bytes_move(env):
 @limit(BULK_S + 90)
 def test_a_join_with_a_snapshot_finishes_on_the_worst_link(env):
     with far_client(env) as (cluster, a, far, link), surviving_lock(far, a):
-        store_and_save(a, far, BULK_BYTES)
+        store(a, BULK_BYTES)
         a.ctl("set", "secret", "old")
         a.ctl("set", "secret", "new")
         a.ctl("destroy", "secret", "--yes")  # truncates the log
@@ -309,9 +310,10 @@ def test_a_join_with_a_snapshot_finishes_on_the_worst_link(env):
 @limit(BULK_S + 90)
 def test_a_saved_copy_fills_on_the_worst_link(env):
     with far_client(env) as (_, a, far, link), surviving_lock(far, a):
+        copy = far.add_copy()
         link.set(**WORST)
-        (a / "large").write_bytes(os.urandom(BULK_BYTES))
-        wait_for(lambda: has_saved(far, BULK_BYTES), BULK_S, "the saved copy", every=1)
+        store(a, BULK_BYTES)
+        wait_for(lambda: has_saved(copy, BULK_BYTES), BULK_S, "the saved copy", every=1)
 
 
 @limit(BULK_S + 90)
@@ -329,7 +331,7 @@ def test_a_deployment_finishes_on_the_worst_link(env):
 @limit(BULK_S + 90)
 def test_a_backup_finishes_on_the_worst_link(env):
     with far_client(env) as (_, a, far, link), surviving_lock(far, a):
-        store_and_save(a, far, BULK_BYTES)
+        store(a, BULK_BYTES)
         link.set(**WORST)
         finish(env, ctl_argv(far, "backup", env.dir / "backup"), BULK_S)
         check((env.dir / "backup").stat().st_size > BULK_BYTES, "the backup lacks the file")

@@ -139,7 +139,7 @@ def check_serves_nothing(env, c, mount):
 @limit(90)
 def test_the_third_node_differs_and_serves_nothing_also_after_a_restart(env):
     with Machines(env) as c:
-        mount = c.mount(options="read=local,cache=off,timeout=1")
+        mount = c.mount(options="ro,read=local,cache=off,timeout=1")
         c.roll_back_majority()
         c.start(1)
         c.wait_diverged(1)

@@ -59,14 +59,14 @@ def test_old_handles_never_reach_the_files_that_have_their_numbers_now(env):
     with env.cluster(1) as cluster:
         cluster.ctl("set", "etc/app/conf", "yesterday")
         prepare_other_past(cluster, lambda: [cluster.ctl("set", "new/other", "other") for _ in range(30)])  # its log is longer
-        modes = {"lease": "notify", "local": "read=local", "saved": f"read=available,saved={env.dir}/saved"}
+        modes = {"lease": "notify", "local": "ro,read=local", "saved": f"ro,read=available,saved={env.dir}/saved"}
         mounts = [cluster.mount(name, options) for name, options in modes.items()]
         cluster.ctl("set", "lost/file", "today")
         cluster.ctl("set", "etc/app/conf", "today")
         held = []
         for m in mounts:
             reads(m / "lost/file", "today")
-            fd = os.open(m / "lost/file", os.O_RDWR)
+            fd = os.open(m / "lost/file", os.O_RDWR if m is mounts[0] else os.O_RDONLY)
             fcntl.flock(fd, fcntl.LOCK_SH)
             mapped = mmap.mmap(fd, 5, mmap.MAP_PRIVATE, mmap.PROT_READ)
             equal(mapped[:], b"today", "the mapping")
@@ -76,18 +76,19 @@ def test_old_handles_never_reach_the_files_that_have_their_numbers_now(env):
         truncating = os.open(mounts[0] / "lost/file", os.O_WRONLY | os.O_TRUNC)
 
         restore(cluster, 1)
+        check(errno_of(os.pwrite, held[0][0], b"wrong", 0) in ("ESTALE", "ETIMEDOUT"), "a write to an old file did not fail")
         for m, (fd, mapped, lost_dir, kept_dir) in zip(mounts, held):
-            equal(errno_of(os.pwrite, fd, b"wrong", 0) in ("ESTALE", "ETIMEDOUT"), True, f"a write through {m.name} fails")
             reads(m / "etc/app/conf", "yesterday")
             reads(m / "new/other", "other")
             equal(("was given up" in m.proc.said(), "ended by the cluster" in m.proc.said()), (True, False), "the log about the session")
             equal(os.stat(m / "new/other").st_ino, ino, "the inode number of the other file")
             equal(sorted(set(os.listdir(m.path)) - {".raft"}), ["etc", "new"], "the names")
-            for call, *args in ((os.pread, 5, 0), (os.pwrite, b"wrong", 0), (os.fchmod, 0), (os.ftruncate, 0), (os.fstat,)):
+            changes = [(os.pwrite, b"wrong", 0), (os.fchmod, 0), (os.ftruncate, 0)] if m is mounts[0] else []
+            for call, *args in (os.pread, 5, 0), *changes, (os.fstat,):
                 equal(errno_of(call, fd, *args), "ESTALE", f"{call.__name__} of an old file through {m.name}")
             equal(errno_of(lambda: os.stat("other", dir_fd=lost_dir)), "ESTALE", "a lookup in an old directory")
             equal(os.listdir(kept_dir), ["conf"], "a directory that has stayed")
-            with open(m / "new/other", "r+") as other:
+            with open(m / "new/other") as other:
                 fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 equal(mmap.mmap(other.fileno(), 5, mmap.MAP_PRIVATE, mmap.PROT_READ)[:], b"other", "a new mapping")
             mapped.close()
@@ -99,7 +100,7 @@ def test_old_handles_never_reach_the_files_that_have_their_numbers_now(env):
         cluster.ctl("set", "etc/app/conf", "tomorrow")
         with watch:
             wait_for(lambda: any(name == "conf" for _, name in watch.read()), 10, "a notification in the directory that has stayed")
-        (mounts[1] / "new/other").write_text("written")
+        (mounts[0] / "new/other").write_text("written")
         for m in mounts:
             reads(m / "etc/app/conf", "tomorrow")
             reads(m / "new/other", "written")
@@ -111,8 +112,8 @@ def test_a_saved_copy_a_subtree_and_a_watch_follow_a_shorter_log(env):
         take_snapshot(cluster, 1)
         for i in range(30):
             cluster.ctl("set", "app/conf", "today")
-        saved = cluster.mount("saved", f"read=available,patience=0.4,saved={env.dir}/saved")
-        subtrees = [cluster.mount("local", "read=local,subdir=app"), cluster.mount("node", "read=available,subdir=app")]
+        saved = cluster.mount("saved", f"ro,read=available,patience=0.4,saved={env.dir}/saved")
+        subtrees = [cluster.mount("local", "ro,read=local,subdir=app"), cluster.mount("node", "ro,read=available,subdir=app")]
         watch = Proc("watch", [program("raftctl"), "--cluster", cluster.toml, "watch", "--allow-loss"], env.dir / "watch.log")
         try:
             wait_for(lambda: cluster.ctl("set", "app/conf", "today") and "app/conf" in watch.said(), 10, "the watch to start")
@@ -153,7 +154,7 @@ def test_a_mount_leaves_a_diverged_node_and_hands_its_lost_files_over(env):
     with env.cluster(3) as cluster:
         cluster.ctl("set", "conf", "yesterday")
         take_snapshot(cluster, 2, 3)
-        mounts = [cluster.mount("local", "read=local,timeout=2"), cluster.mount("node", "read=available,patience=0.4,timeout=2")]
+        mounts = [cluster.mount("local", "ro,read=local,timeout=2"), cluster.mount("node", "ro,read=available,patience=0.4,timeout=2")]
         cluster.ctl("set", "conf", "today")
         cluster.ctl("set", "lost", "today")
         wait_remembered(cluster)

@@ -313,7 +313,7 @@ def test_at_mounts_one_point(env):
         for options, code, reason in (("at=other", 32, "no snapshot has this name"), ("at=yesterday", 32, "the history begins later"),
                                       ("at=s,subdir=young", 32, "subdir=young: No such file or directory in cluster e2e at s"),
                                       ("at=2h", 2, "such as yesterday"), ("at=s,rw", 2, "read-only"), ("at=s,notify", 2, "at= and notify"),
-                                      ("at=s,read=available", 2, "read=local"), ("at=s,history=all", 2, "one point"),
+                                      ("at=s,ro,read=available", 2, "read=local"), ("at=s,history=all", 2, "one point"),
                                       ("history=on", 2, "owner, all or off")):
             refused_mount(env, cluster, options, code, reason)
 
@@ -325,9 +325,9 @@ def test_only_local_reads_of_the_past_work_without_a_majority(env):
         cluster.ctl("snapshot", "create", "s")
         cluster.ctl("set", "key", "new")
         cluster.wait_agreed()
-        local = cluster.mount("local", "read=local")
-        others = [cluster.mount("node", "read=available,patience=0.2"),
-                  cluster.mount("saved", f"read=available,patience=0.2,saved={env.dir}/saved")]
+        local = cluster.mount("local", "ro,read=local")
+        others = [cluster.mount("node", "ro,read=available,patience=0.2"),
+                  cluster.mount("saved", f"ro,read=available,patience=0.2,saved={env.dir}/saved")]
         files = [open(history(m) / "s/key", "rb", 0) for m in others]
         wait_for(lambda: b"new" in b"".join(p.read_bytes() for p in (env.dir / "saved").iterdir()), 10, "the saved copy")
         cluster.kill(2)

@@ -78,7 +78,6 @@ class GuestCluster:
     def check_files(self):
         """Check that the guest's mount has each acknowledged file."""
         wanted = {f"{name}:{name}" for name in self.host_writer.names + self.guest_writer.names}
-        # After a write has succeeded, the mount no longer serves reads from its saved copy.
         self.guest.eventually("touch /mnt/raft/files")
         equal(wanted - set(self.guest.must("cd /mnt/raft/files; grep -r .").split()), set(), "acknowledged files that are lost or wrong")
 

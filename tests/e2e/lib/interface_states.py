@@ -11,7 +11,7 @@ import re
 from harness import errno_of, free_ports, run, slow, wait_for
 from hosts import HostCluster
 
-MOUNTS = {"strict": "timeout=1", "available": "timeout=1,read=available,patience=0.5,cache=off,saved={directory}/saved"}
+MOUNTS = {"strict": "timeout=1", "available": "ro,timeout=1,read=available,patience=0.5,cache=off,saved={directory}/saved"}
 
 
 class FailingCluster(HostCluster):

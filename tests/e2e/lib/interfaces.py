@@ -575,7 +575,7 @@ def running_cluster(env):
         if done.returncode == 0:
             yield f"exit {row}: 0"
             yield from (f"json {row}: {field}" for field in fields_of(json.loads(done.stdout)))
-        other = cluster.mount("b", "notify,subdir=deep,read=local")
+        other = cluster.mount("b", "ro,notify,subdir=deep,read=local")
         yield from mount_files(other)
         mount.stop()
         cluster.stop()

@@ -5,6 +5,7 @@
         web = cluster.host("web").join(a.invite(), "--mount-only")
         (a / "color").write_text("blue")        # in the mount of host a
         b.ctl("get", "color")
+        copy = web.add_copy()                   # a further mount, with ro,read=available
 
 ManagedCluster(env.dir, namespaces=["a", "b", "c"]) gives each host a network namespace (hosts.py) and the default port instead.
 """
@@ -22,6 +23,14 @@ from hosts import Hosts
 JOIN_COMMAND = re.compile(r"^ *raftctl join (\S+) (\S+)(?: --mount-only)?\n", re.M)
 
 
+class AddedMount:
+    def __init__(self, name, path):
+        self.name, self.path = name, path
+
+    def __truediv__(self, name):
+        return self.path / name
+
+
 class ManagedHost:
     """One host. An *invitation* is the pair (ADDRESS, TOKEN)."""
 
@@ -32,6 +41,7 @@ class ManagedHost:
         self.inside = network.inside(name) if network else []
         self.address = f"{network.address(name)}:7001" if network else f"127.0.0.1:{free_ports(1)[0]}"
         self.proc, self.args, self.env, self.said_before = None, None, None, 0
+        self.added = []
 
     def __truediv__(self, name):
         return self.mount / name
@@ -75,6 +85,19 @@ class ManagedHost:
     def join(self, invitation, *options):
         return self.launch("join", *invitation, *options).wait_ready()
 
+    def add_copy(self):
+        """Add a mount that answers without a majority. On a host without a node, its saved copy is below `data / "saved"`."""
+        self.added.append(AddedMount(f"the copy of {self.name}", self.directory / f"mnt-copy-{self.name}"))
+        self.ctl("mount", "add", self.added[-1].path, "-o", "ro,read=available")
+        return self.added[-1]
+
+    def mount_points(self):
+        return [self.mount, *(mount.path for mount in self.added)]
+
+    def saved_bytes(self):
+        """The contents of all saved copies."""
+        return b"".join(file.read_bytes() for file in (self.data / "saved").rglob("copy"))
+
     def fail(self, *args, code, data=None):
         """Run an init or join that must end with this exit code. Returns its output."""
         done = run(self.argv(*args), self.directory, 40, self.env, data=data)
@@ -84,8 +107,11 @@ class ManagedHost:
     # running
 
     def start(self):
-        """Repeat the command that has set up the host, and wait for the mount."""
+        """Repeat the command that has set up the host, and wait for the mounts."""
         self.launch().wait_said("is mounted at")
+        if self.added:
+            for path in self.mount_points():
+                self.wait_said(f"is mounted at {re.escape(str(path))}")
 
     def stop(self):
         self.proc.terminate(30)
@@ -96,9 +122,10 @@ class ManagedHost:
         os.killpg(self.proc.pid, signal.SIGKILL)
         self.proc.wait(5)
         wait_for(lambda: not self.processes(), 10, f"the processes of host {self.name} to end")
-        for _ in range(2):  # a dead mount may be below
-            detach(self.mount)
-        subprocess.run(["chattr", "-i", self.mount], capture_output=True)  # set while raftfs cannot start
+        for path in self.mount_points():
+            for _ in range(2):  # a dead mount may be below
+                detach(path)
+            subprocess.run(["chattr", "-i", path], capture_output=True)  # set while raftfs cannot start
 
     def processes(self):
         """{name: pid} of the processes in the host's process group."""

@@ -30,7 +30,7 @@ def check_all_answer(cluster):
 
 def check_restart_without_room(cluster, disks):
     """Check that the nodes start on full disks, serve local reads, and accept writes again once there is free space."""
-    m = cluster.mount(options="read=local")
+    m = cluster.mount(options="ro,read=local")
     cluster.ctl("set", "color", "blue")
     cluster.wait_agreed()
     cluster.stop(*cluster.ids)

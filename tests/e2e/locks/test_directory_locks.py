@@ -245,7 +245,7 @@ def test_a_holder_reads_during_an_outage_and_on_a_host_that_only_reads(env):
         cluster.certificate("reader", "web")
         reader = cluster.mount("r", f"cert={cluster.tls}/reader-web.pem,key={cluster.tls}/reader-web.key")
         equal(under_flock(reader, "test -s f").wait(slow(10)), 0, "exit code of flock on a reader")
-        mounts = cluster.mount("local", "read=local,timeout=3"), cluster.mount("available", "read=available")
+        mounts = cluster.mount("local", "ro,read=local,timeout=3"), cluster.mount("available", "ro,read=available")
         cluster.wait_agreed()
         leader = cluster.wait_leader()
         cluster.kill(*(id for id in cluster.ids if id != leader))  # only the leader surely has all that the mounts have seen

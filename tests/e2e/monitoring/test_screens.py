@@ -96,7 +96,7 @@ def test_status_and_doctor_begin_with_what_is_wrong(env):
             expect(sh.raw, rf"\A{YELLOW}Degraded", f"{RED}down")
 
             b.kill()
-            text = sh.wait_screen("status", r"\ACritical: no quorum", r"^alpha +1 .* stale +- ")
+            text = sh.wait_screen("status", r"\ACritical: no quorum", r"^alpha +1 .* no leader +- ")
             check(len(text.splitlines()) < 24, f"the verdict has left the screen:\n{text}")
             equal(sh.code, 0, "the exit code of status without a quorum")
             text = sh.screen("doctor")

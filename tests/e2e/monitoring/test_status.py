@@ -25,6 +25,10 @@ def mounts(host):
     return {m["host"]: m["state"] for m in json.loads(host.ctl("status", "--json"))["mounts"]}
 
 
+def states_of_mounts(host):
+    return {os.path.basename(m["mount_point"]): m["state"] for m in json.loads(host.ctl("status", "--json"))["mounts"]}
+
+
 def wait_mounts(host, **states):
     wait_for(lambda: mounts(host) == states, 20, f"the mounts {states}", every=0.1)
 
@@ -92,9 +96,12 @@ def test_the_life_of_a_cluster_with_names_and_mounts(env):
         expect(a.ctl("status"), "^warning: " + TWO_VOTERS)
         expect(a.ctl("member", "list"), TWO_VOTERS)
 
+        web.add_copy()
+        wait_for(lambda: web.saved_bytes() and len(states_of_mounts(a)) == 4, 20, "the further mount", every=0.1)
         b.kill()
-        wait_mounts(a, a="stale", b="lost", web="stale")
-        expect(a.ctl("status"), "^web .* stale: reads come from its saved copy$", "3 of 3 mounts are not ok", "^no quorum")
+        wanted = {"mnt-a": "no leader", "mnt-b": "lost", "mnt-web": "no leader", "mnt-copy-web": "stale"}
+        wait_for(lambda: states_of_mounts(a) == wanted, 20, f"the mounts {wanted}", every=0.1)
+        expect(a.ctl("status"), "^web .* stale: reads come from its saved copy$", "4 of 4 mounts are not ok", "^no quorum")
         expect(a.ctl("leave", "--dry-run", code=3), "would have no working majority: node 2 is down")
 
 

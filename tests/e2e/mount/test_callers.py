@@ -170,22 +170,3 @@ def test_a_mapped_file_is_locked_by_one_host_in_any_order(env):
             with mmap.mmap(second.fileno(), 4096) as table:
                 table[0] = 2
                 equal(errno_of(fcntl.lockf, first, fcntl.LOCK_SH, 1), "ENOLCK", "a lock beside a mapping that followed its own lock")
-
-
-@limit(60)
-def test_a_write_with_read_local_reaches_the_file_that_has_the_name(env):
-    with env.cluster(3) as cluster:
-        writer, local = cluster.mount("writer", "cache=off"), cluster.mount("local", "read=local")
-        for n in range(60):
-            (local / "log").write_text("")
-            if n % 2 == 0:
-                (writer / "log").unlink()
-            else:
-                (writer / "log").rename(writer / "rotated")
-            with (local / "log").open("a") as log:
-                log.write(str(n))
-            equal((writer / "log").read_text(), str(n), "the contents")
-            (writer / "new").write_text("new")
-            (writer / "new").rename(writer / "log")
-            os.truncate(local / "log", 1)
-            equal((writer / "log").read_text(), "n", "the contents after truncate(2)")

@@ -49,7 +49,7 @@ def wait_chunks_freed(ports, n, what):
 def test_a_replaced_file_is_kept_while_any_mount_uses_it_and_then_freed(env):
     cluster, ports = observed_cluster(env)
     with cluster, contextlib.ExitStack() as uses:
-        a, b, local = cluster.mount("a"), cluster.mount("b"), cluster.mount("local", "read=local")
+        a, b, local = cluster.mount("a"), cluster.mount("b"), cluster.mount("local", "ro,read=local")
         names = ("open", "mapped", "bound", "bound-here", "path")
         for name in names:
             put(b / name, name.encode())

@@ -140,7 +140,7 @@ def test_pread_is_current_if_proc_hides_the_caller(env, shared):
 def test_df_keeps_its_figures_without_a_majority(env):
     with env.cluster(1) as c:
         c.ctl("set", "color", "blue")
-        mount = c.mount(options=f"allow_other,read=available,saved={env.dir}/saved")
+        mount = c.mount(options=f"allow_other,ro,read=available,saved={env.dir}/saved")
         wait_for(lambda: any((env.dir / "saved").glob("*")), 10, "the saved copy")
         before = os.statvfs(mount.path)
         c.kill(1)

@@ -105,15 +105,15 @@ def test_a_close_during_an_outage_and_an_unmount_remove_files(env):
         equal(c.ctl("ls").stdout, b"", "keys after the unmount")
 
 
-def test_stale_reads_show_owners_and_do_not_wait_for_a_removal(env):
+def test_stale_reads_show_owners_and_a_close_does_not_wait_for_the_removal(env):
     with env.cluster(1) as c:
-        a = c.mount("a", f"read=available,saved={env.dir}/saved")
+        a, stale = c.mount("a"), c.mount("stale", f"ro,read=available,saved={env.dir}/saved")
         fd = register(a / "key")
         owner, copy = os.getxattr(fd, OWNER), env.dir / "saved" / "copy"
         wait_for(lambda: copy.exists() and owner in copy.read_bytes(), 10, "the saved copy")
         c.kill(1)
         os.close(fd)
-        equal((os.getxattr(a / "key", OWNER), os.listxattr(a / "key")), (owner, []), "attributes without a quorum")
+        equal((os.getxattr(stale / "key", OWNER), os.listxattr(stale / "key")), (owner, []), "attributes without a quorum")
         c.start()
         wait_gone(a / "key")
 

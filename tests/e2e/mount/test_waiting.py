@@ -14,7 +14,6 @@ from file_calls import PUNCH, fallocate, get
 from harness import READ_MAPPING, check, equal, errno_of, limit, slow, wait_for
 
 SLEEPER = "sleep with a dirty mapping"
-PATIENCE_S = 60 # the mount's timeout, so long that only a signal can end a call in time
 LOCK_1 = struct.pack("hhqqi", fcntl.F_WRLCK, os.SEEK_SET, 0, 1, 0) # a flock of the first byte
 
 
@@ -52,7 +51,6 @@ def calls(top):
         "setxattr": lambda: os.setxattr(f, "user.x", b"1"),
         "getxattr": lambda: os.getxattr(f, "user.x"),
         "listxattr": lambda: os.listxattr(f),
-        "statfs": lambda: os.statvfs(top),
         "open with O_TMPFILE": lambda: os.open(top, os.O_TMPFILE | os.O_RDWR),
         "flock": lambda: fcntl.flock(locked[0], fcntl.LOCK_SH),
         "flock that does not wait": lambda: fcntl.flock(locked[1], fcntl.LOCK_SH | fcntl.LOCK_NB),
@@ -204,7 +202,7 @@ def goes_on(call, what):
 @limit(120)
 def test_each_waiting_call_ends_with_a_signal_or_succeeds_when_the_quorum_returns(env):
     with env.cluster(3) as cluster:
-        a = cluster.mount("a", f"timeout={PATIENCE_S}")
+        a = cluster.mount("a")
         waiting, gates = prepare(a.path), {number: os.pipe() for number in (signal.SIGINT, signal.SIGKILL)}
         early = {number: open_early(a.path, gate) for number, gate in gates.items()}
         lose_quorum(cluster, a)
@@ -275,7 +273,7 @@ def test_processes_that_wait_for_a_directory_lock_in_the_kernel_end_after_ctrl_c
 @limit(60)
 def test_when_raftfs_dies_all_waiting_calls_end_and_a_new_raftfs_can_mount(env):
     with env.cluster(3) as cluster:
-        a = cluster.mount("a", f"timeout={PATIENCE_S}")
+        a = cluster.mount("a")
         waiting, gate = prepare(a.path), os.pipe()
         early = open_early(a.path, gate)
         lose_quorum(cluster, a)

@@ -36,7 +36,7 @@ def test_every_option_for_seconds_takes_a_duration(env):
         c.ctl("--timeout", "1.5m", "hold", "--session-timeout", "1m", "key", "value", "--", "true")
         took = json.loads(c.ctl("bench", "get", "--keys", 1, "--concurrency", 1, "--seconds", "50ms", "--json").stdout)["seconds"]
         check(0.05 <= took < 10, f"bench --seconds 50ms took {took} s")
-        c.mount(options="read=available,timeout=1m,patience=500ms")
+        c.mount(options="ro,read=available,timeout=1m,patience=500ms")
         c.ctl("set", "secret", "x")
         c.ctl("destroy", "secret", "--wait", "5m", "--yes")
         c.ctl("suspend", 1, "10ms")

@@ -11,7 +11,7 @@ from managed import ManagedCluster
 from saved_copies import is_stale, status, wait_normal
 
 REQUEST, STATFS = 4, 69
-IMPATIENT = "read=available,timeout=600,patience=0.3"
+IMPATIENT = "ro,read=available,timeout=600,patience=0.3"
 
 
 def stored(directory):
@@ -95,10 +95,10 @@ def test_a_saved_copy_follows_the_rights_of_its_host(env):
         a.ctl("access", "revoke", "servers", "web/private")
         secrets = ["PRIVATE", "PASSWORD", "HIDDEN-NAME", "LOGIN", "mail"]
         sleeper.start()
-        for directory in (whole, off, web.data / "saved"):
+        for directory in (whole, off):
             wait_stored(directory, ["INDEX", "PRICE"], secrets)
         sleeper.stop()
-        local = mount_on(stack, web, "local", "read=local")
+        local = mount_on(stack, web, "local", "ro,read=local")
         expected = ([["apps", "web"], ["shop"], ["index", "private"]], ["INDEX", "PRICE"],
                     {"db": "EACCES", "missing": "EACCES", "apps/mail": "EACCES", "apps/missing": "EACCES", "web/missing": "ENOENT",
                      "web/private": "ok", "web/private/key": "EACCES", "web/private/no": "EACCES"}, "EACCES")
@@ -139,7 +139,7 @@ def test_a_saved_copy_follows_the_rights_of_its_host(env):
         wait_stored(part, absent=["PRICE", "price"])
         equal(errno_of(os.listdir, subtree.path), "EACCES", "listing a mounted directory that was closed")
         equal(status(subtree)["subdir"], "apps/shop", "the status of that mount")
-        check("has no access to any directory" in mount_on(stack, web, "empty", "read=local").proc.said(),
+        check("has no access to any directory" in mount_on(stack, web, "empty", "ro,read=local").proc.said(),
               "an empty mount is not explained")
         a.ctl("group", "add", "servers", "web")
         wait_stored(part, ["PRICE"])
@@ -162,7 +162,7 @@ def test_a_revoked_host_stops_answering_and_deletes_its_saved_copy(env):
         saving = mount_on(stack, web, "saving", f"{IMPATIENT},saved={kept}")
         sleeper = mount_on(stack, web, "off", f"{IMPATIENT},saved={off}")
         cached = mount_on(stack, web, "cached", "timeout=600,default_permissions")
-        for directory in (off, kept, web.data / "saved"):
+        for directory in (off, kept):
             wait_stored(directory, ["MARKER"])
         sleeper.stop()
         with open(cached / "color", "rb", buffering=0) as f:
@@ -171,9 +171,9 @@ def test_a_revoked_host_stops_answering_and_deletes_its_saved_copy(env):
             check_stopped(cached)
             equal(errno_of(os.pread, f.fileno(), 1, 0), "EACCES", "reading an open file")
             errno_of(f.close)
-        for mount, directory in ((web, web.data / "saved"), (saving, kept)):
-            check_stopped(mount)
-            wait_for(lambda: not os.listdir(directory), 15, f"the deletion of the copy in {directory}")
+        check_stopped(web)
+        check_stopped(saving)
+        wait_for(lambda: not os.listdir(kept), 15, "the deletion of the saved copy")
         with paused(a):
             check("was revoked" in refusal_of(web, f"{IMPATIENT},saved={off}"), "the message of a start without a network")
         equal(os.listdir(off), [], "files of a mount that was not running")
