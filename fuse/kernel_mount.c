@@ -109,6 +109,18 @@ uint64_t kernel_mount_flags(const struct mountinfo_row *row)
 	return flags;
 }
 
+bool kernel_mount_read_flags(int mount_id, uint64_t *flags)
+{
+	struct mountinfo table = mountinfo_read_own();
+	const struct mountinfo_row *row = mountinfo_find(&table, mount_id);
+	const bool is_found = row != NULL;
+
+	if (is_found)
+		*flags = kernel_mount_flags(row);
+	mountinfo_free(&table);
+	return is_found;
+}
+
 /* ---- mounting ---- */
 
 static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)

@@ -22,6 +22,8 @@ bool kernel_has_selinux(void);
 
 /* Returns the flags that a mount has now, in the form of mount_options.flags. */
 uint64_t kernel_mount_flags(const struct mountinfo_row *row);
+/* The same for the mount with this id. Returns false if there is no such mount. */
+bool kernel_mount_read_flags(int mount_id, uint64_t *flags);
 
 /* Mount a session that was created with these options. Returns 0, or -errno; after an error of
  * libfuse, `err` is empty and libfuse has logged the reason. */

@@ -396,13 +396,10 @@ int mount_device(const struct mount *m)
 
 static bool is_remounted(const struct linux_mount *m)
 {
-	struct mountinfo table = mountinfo_read_own();
-	const struct mountinfo_row *row = mountinfo_find(&table, m->mount_id);
-	const bool differs =
-	        row != NULL && ((kernel_mount_flags(row) ^ m->core.options->flags) & MS_RDONLY) != 0;
+	uint64_t flags;
 
-	mountinfo_free(&table);
-	return differs;
+	return kernel_mount_read_flags(m->mount_id, &flags) &&
+	       ((flags ^ m->core.options->flags) & MS_RDONLY) != 0;
 }
 
 static void begin_saving(const struct linux_mount *m, struct buf *state)

@@ -264,10 +264,10 @@ const struct option_row option_rows[] = {
 	 .parse = parse_umask},
 	{WORDS("read=linearizable", "read=available", "read=local"), FIXED_LEASE, "linearizable",
 	 "When a read may return old data: never (linearizable), only while no majority of the "
-	 "nodes answers (available), or at any time (local). With available, this host answers "
-	 "reads during an outage and marks them as stale, and "
-	 "mounting needs no majority. With local, the nearest node answers. Its data is never "
-	 "older than what this mount has seen.",
+	 "nodes answers (available), or at any time (local). available and local need ro. With "
+	 "available, this host answers reads during an outage, even after a reboot, and marks them "
+	 "as stale. With local, the nearest node answers. The data is never older than what this "
+	 "mount has read.",
 	 .parse = parse_read},
 	{WORDS("patience=SECONDS"), OPTION_MAY_CHANGE, "1",
 	 "With read=available: how long a read waits for a majority of the nodes before it returns "
@@ -288,12 +288,15 @@ const struct option_row option_rows[] = {
 	 "Has no effect, and is accepted only so that old scripts keep working. Each write is "
 	 "committed when it returns.",
 	 .parse = parse_commit},
-	{WORDS("timeout=SECONDS"), OPTION_MAY_CHANGE, "10 for reads, 45 for changes",
-	 "How long a read waits for the cluster before it fails, and for how long into an outage changes "
-	 "wait. Without this option, the time begins again while data crosses a slow link.",
+	{WORDS("timeout=SECONDS"), OPTION_MAY_CHANGE, "none",
+	 "How long a call waits for a majority of the nodes before it fails. A change that was not "
+	 "made fails with EROFS, and any other call with ETIMEDOUT. Without this option, each call "
+	 "waits until the majority is back.",
 	 .parse = parse_timeout},
 	{WORDS("hard", "nohard"), OPTION_MAY_CHANGE, "nohard",
-	 "Changes wait until the outage is over, however long it lasts.", MEMBER(hard)},
+	 "hard cancels timeout=, so that each call waits until a majority of the nodes is back. "
+	 "Without timeout=, it changes nothing.",
+	 MEMBER(hard)},
 	{WORDS("logfile=PATH"), OPTION_MAY_CHANGE, "none",
 	 "Log to this file. Otherwise there is no log without -f.", MEMBER(logfile)},
 	{WORDS("debug"), OPTION_MAY_CHANGE, "off", "Log every request that the kernel sends to the mount.",

@@ -154,16 +154,49 @@ void options_init(struct mount_options *o)
 	                            .view = VIEW_WHOLE};
 }
 
+void options_ignore_read_mode(struct mount_options *o)
+{
+	if (o->read == READ_LINEARIZABLE)
+		return;
+	o->ignored_option = o->read == READ_LOCAL ? "read=local" : "read=available";
+	o->read = READ_LINEARIZABLE;
+	o->patience_ms = MOUNT_PATIENCE_MS_DEFAULT;
+	o->saved_max_mib = MOUNT_SAVED_MIB_DEFAULT;
+	free(o->saved);
+	o->saved = NULL;
+}
+
+bool options_ignore_read_local(const struct mount_options *o)
+{
+	return o->ignored_option != NULL && strcmp(o->ignored_option, "read=local") == 0;
+}
+
+int options_refuse_ignored(const struct mount_options *o, struct rfs_err *err)
+{
+	if (o->ignored_option == NULL)
+		return 0;
+	return rfs_err_set(
+	        err, -EINVAL,
+	        "-o %s needs ro, because a program could make changes based on old data. "
+	        "To only read, use -o ro,%s. To write, %s",
+	        o->ignored_option, o->ignored_option,
+	        options_ignore_read_local(o)
+	                ? "use -o cache=off instead, which never delays other hosts either"
+	                : "omit the option: calls then wait until a majority is back");
+}
+
 static int finish_available(struct mount_options *o, struct rfs_err *err)
 {
 	if (o->read != READ_AVAILABLE &&
 	    (o->patience_ms != 0 || o->saved != NULL || o->saved_max_mib != 0))
 		return rfs_err_set(err, -EINVAL,
-		                   "-o patience=, saved= and saved_max= need -o read=available");
+		                   "-o patience=, saved= and saved_max= need -o ro,read=available");
 	if (o->patience_ms == 0)
 		o->patience_ms = MOUNT_PATIENCE_MS_DEFAULT;
 	if (o->saved_max_mib == 0)
 		o->saved_max_mib = MOUNT_SAVED_MIB_DEFAULT;
+	if (!o->ro)
+		options_ignore_read_mode(o);
 	return 0;
 }
 

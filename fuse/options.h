@@ -33,6 +33,13 @@ void options_init(struct mount_options *o); /* the defaults */
  * need not: root passes every check, and a check costs a request for each directory of a path. */
 int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err);
 
+/* A writable mount must not read old data. So options_finish() replaces read=available and read=local by the default,
+ * unless the mount has ro, and sets o->ignored_option. This function does the same, even with ro. */
+void options_ignore_read_mode(struct mount_options *o);
+bool options_ignore_read_local(const struct mount_options *o);
+/* For options that a user has just typed: returns -EINVAL and the alternatives if one of them is ignored. */
+int options_refuse_ignored(const struct mount_options *o, struct rfs_err *err);
+
 void options_print_help(void);
 
 #endif

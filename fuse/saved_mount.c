@@ -152,6 +152,14 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 	return 0;
 }
 
+bool saved_mount_has_lease(const struct saved_mount *s)
+{
+	struct fixed_value old[FIXED_END] = {0};
+
+	return decode_options(reader_of(s->fixed, s->fixed_len), old) &&
+	       old[FIXED_LEASE].number != 0;
+}
+
 /* ---- the release ---- */
 
 static int refuse_release(const char *release, struct rfs_err *err)

@@ -55,5 +55,7 @@ int saved_mount_read(struct saved_mount *s, const void *p, size_t n, struct rfs_
  * of the option in `err`. */
 int saved_mount_check_options(const struct saved_mount *s, const struct mount_options *o,
                               const char *cluster, struct rfs_err *err);
+/* Whether the options of the saved mount need a cache lease (options_need_lease()). */
+bool saved_mount_has_lease(const struct saved_mount *s);
 
 #endif

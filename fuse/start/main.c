@@ -101,6 +101,17 @@ static int configure(struct program *p)
 	return status == 0 && p->successor != NULL ? successor_check_options(p) : status;
 }
 
+static void warn_of_ignored_option(const struct program *p)
+{
+	const char *option = p->options.ignored_option;
+
+	if (option != NULL)
+		log_warn("ignoring -o %s for %s, because that option needs ro. Reads are always "
+		         "current, and calls wait during an outage. For a read-only mount that "
+		         "never waits, see 'raftctl help mount'",
+		         option, p->mountpoint);
+}
+
 static int prepare_mount(struct program *p)
 {
 	struct rfs_err err = {0};
@@ -124,6 +135,7 @@ static int prepare_mount(struct program *p)
 		if (mountpoint_prepare(p->options.mountpoint, p->mountpoint, &err) != 0)
 			return print_error(&err, EXIT_MOUNT);
 	}
+	warn_of_ignored_option(p);
 	if (p->options.fake)
 		return 0;
 	if (!p->options.foreground && daemon_fork(&err) != 0)
@@ -169,6 +181,17 @@ static void warn_of_time_zone(const struct program *p)
 		log_warn("%s", warning);
 }
 
+/* Stored options are never refused for lack of ro, because the directory would stay empty, or the old process would
+ * keep serving it. */
+static int parse_arguments(struct program *p, int argc, char **argv, struct rfs_err *err)
+{
+	const int rc = program_parse_arguments(p, argc, argv, err);
+
+	if (rc != 0 || p->options.take_over || program_is_unattended(p))
+		return rc;
+	return options_refuse_ignored(&p->options, err);
+}
+
 int main(int argc, char **argv)
 {
 	static struct program p = {.root = FS_ROOT_INO, .takes_signal = restart_handle_signal};
@@ -189,7 +212,7 @@ int main(int argc, char **argv)
 		return remount_main(&p, argc, argv);
 	if (getcwd(p.directory, sizeof(p.directory)) == NULL)
 		p.directory[0] = '\0';
-	if (program_parse_arguments(&p, argc, argv, &err) != 0) {
+	if (parse_arguments(&p, argc, argv, &err) != 0) {
 		status = print_error(&err, EXIT_USAGE);
 		(void)fputs("Try 'raftfs --help'.\n", stderr);
 	} else if (p.options.help) {

@@ -14,6 +14,7 @@
 #include "../core/ops/session_end.h"
 #include "../core/caches/going_back.h"
 #include "../daemon.h"
+#include "../kernel_mount.h"
 #include "../probe.h"
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
@@ -249,6 +250,35 @@ int program_parse_arguments(struct program *p, int argc, char **argv, struct rfs
 		buf_put(&p->args, argv[i], strlen(argv[i]) + 1);
 	return (is_helper ? options_parse_helper : options_parse)(&p->options, argc, argv,
 	                                                          geteuid() == 0, err);
+}
+
+bool program_is_unattended(const struct program *p)
+{
+	return p->options.source != NULL || service_runs_this_process();
+}
+
+static void adapt_options(struct mount_options *o, const struct saved_mount *saved)
+{
+	uint64_t flags;
+
+	/* The options may say ro although the mount was remounted with rw. */
+	if (kernel_mount_read_flags((int)saved->mount_id, &flags) && (flags & MS_RDONLY) == 0)
+		options_ignore_read_mode(o);
+	/* A mount that began with read=local has no cache lease, and cannot get one. */
+	if (options_ignore_read_local(o) && !saved_mount_has_lease(saved))
+		o->cache_bytes = 0;
+}
+
+int program_adapt_options(struct program *p, const struct saved_mount *saved, struct rfs_err *err)
+{
+	struct mount_options trial = p->options;
+
+	trial.saved = NULL; /* adapt_options() may free it */
+	adapt_options(&trial, saved);
+	if (saved_mount_check_options(saved, &trial, p->config.name, err) != 0)
+		return err->code;
+	adapt_options(&p->options, saved);
+	return 0;
 }
 
 void program_report_closed_subdir(struct program *p)

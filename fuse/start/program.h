@@ -94,6 +94,12 @@ int print_error(const struct rfs_err *err, int status);
 
 /* Parse the command line of raftfs or mount.raftfs, and remember it. Errors: see options_parse(). */
 int program_parse_arguments(struct program *p, int argc, char **argv, struct rfs_err *err);
+/* Whether a service or mount(8) has started raftfs, as at boot. Nobody may then see an error, and a failed start would
+ * leave an empty directory that programs mistake for the cluster's. */
+bool program_is_unattended(const struct program *p);
+/* Adapt the options to the mount that this process is going to continue. Errors: those of
+ * saved_mount_check_options(); the options are then unchanged. */
+int program_adapt_options(struct program *p, const struct saved_mount *saved, struct rfs_err *err);
 int program_load_certificates(struct program *p);
 /* Start the node that runs inside this process, if there is one. There is one with --id, and without a cluster file
  * (is_embedded). */

@@ -156,6 +156,27 @@ static int parse_wanted_options(struct remount *r, struct rfs_err *err)
 
 /* ---- changes that a remount cannot make ---- */
 
+/* fstab may have an option that the running mount ignores for lack of ro. A remount leaves that as it is. */
+static int check_read_mode(struct remount *r)
+{
+	const struct mount_options *running = &r->running->options;
+	struct mount_options *wanted = &r->wanted;
+	struct rfs_err err = {0};
+
+	if (running->ignored_option != NULL) {
+		options_ignore_read_mode(wanted);
+		return 0;
+	}
+	if (running->read != READ_LINEARIZABLE && !wanted->ro) {
+		(void)rfs_err_set(&err, -EINVAL,
+		                  "a mount with read=%s can return old data, so it must stay "
+		                  "read-only. To write, use a mount without that option",
+		                  options_read_modes[running->read]);
+		return refuse(r, err.msg, NULL);
+	}
+	return options_refuse_ignored(wanted, &err) == 0 ? 0 : refuse(r, err.msg, NULL);
+}
+
 static bool keeps_cluster_file(const struct remount *r)
 {
 	const char *running = r->running->options.cluster;
@@ -282,7 +303,9 @@ static int remount(struct remount *r)
 		(void)refuse(r, err.msg, NULL);
 		return EXIT_USAGE;
 	}
-	status = check_options(r);
+	status = check_read_mode(r);
+	if (status == 0)
+		status = check_options(r);
 	return status == 0 ? switch_access(r) : status;
 }
 

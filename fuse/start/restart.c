@@ -84,13 +84,12 @@ static int check_left_mount(struct program *p, struct rfs_err *err)
 
 	if (rc != 0)
 		return rfs_err_set(err, rc, "cannot read its state: %s", rfs_strerror(rc));
-	if (saved_mount_read(&left.saved, left.map.p, left.map.len, err) != 0 ||
-	    saved_mount_check_options(&left.saved, &p->options, p->config.name, err) != 0)
+	if (saved_mount_read(&left.saved, left.map.p, left.map.len, err) != 0)
 		return err->code;
 	if (poll(&device, 1, 0) != 0 || realpath(p->options.mountpoint, p->mountpoint) == NULL ||
 	    mountpoint_id(p->mountpoint) != left.saved.mount_id)
 		return rfs_err_set(err, -ENOTCONN, "it was unmounted or aborted");
-	return 0;
+	return program_adapt_options(p, &left.saved, err);
 }
 
 bool restart_find_mount(struct program *p)

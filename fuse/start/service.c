@@ -46,6 +46,11 @@ static int clone_device(int device)
 	return rc;
 }
 
+bool service_runs_this_process(void)
+{
+	return guardian_is_wanted() || getenv("NOTIFY_SOCKET") != NULL;
+}
+
 bool service_can_store(void)
 {
 	return guardian_is_wanted() || service_manager_can_store();

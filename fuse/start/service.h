@@ -27,6 +27,8 @@
  * planned restart, and if the keeper has no room for them. */
 enum { SERVICE_STATE, SERVICE_DEVICE, SERVICE_JOURNAL, SERVICE_OLD_DEVICE, SERVICE_FDS };
 
+/* Whether raftfs runs as a service, under systemd or `raftctl --foreground`. */
+bool service_runs_this_process(void);
 /* Whether a guardian or the service manager can keep the mount's descriptors. */
 bool service_can_store(void);
 /* For a restart: pass the whole state and `device` to the guardian or the service manager, in place of what was stored

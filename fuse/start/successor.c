@@ -241,8 +241,7 @@ int successor_check_options(struct program *p)
 	if (p->inherited->root == 0 && p->options.read != READ_AVAILABLE)
 		return refuse(p, "the mount still needs a quorum to find subdir=, so it must keep "
 		                 "read=available");
-	if (saved_mount_check_options(p->inherited, &p->options, p->config.name, &err) != 0 ||
-	    check_certificate(p, &err) != 0) {
+	if (program_adapt_options(p, p->inherited, &err) != 0 || check_certificate(p, &err) != 0) {
 		(void)refuse(p, err.msg);
 		/* With --check, this exit code tells `raftctl upgrade` that it must unmount and mount again. */
 		return p->options.check ? EXIT_NO_PREDECESSOR : EXIT_NOT_TAKEN;

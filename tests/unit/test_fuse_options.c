@@ -85,7 +85,7 @@ END_TEST
 
 START_TEST(test_owners_modes_and_subtree_are_taken)
 {
-	ck_assert_int_eq(parse_o("uid=7,gid=8,umask=027,subdir=/app/db/,read=local,id=3"), 0);
+	ck_assert_int_eq(parse_o("uid=7,gid=8,umask=027,subdir=/app/db/,ro,read=local,id=3"), 0);
 	ck_assert(o.view.has_uid && o.view.has_gid && o.view.has_mode);
 	ck_assert_uint_eq(o.view.uid, 7);
 	ck_assert_uint_eq(o.view.gid, 8);
@@ -117,17 +117,36 @@ START_TEST(test_read_available_has_options_of_its_own)
 		ck_assert_int_eq(parse_o(wrong[i]), -EINVAL);
 		options_free(&o);
 	}
-	ck_assert_int_eq(parse_o("read=available"), 0);
+	ck_assert_int_eq(parse_o("ro,read=available"), 0);
 	ck_assert(o.read == READ_AVAILABLE && o.patience_ms == 1000 && o.saved == NULL);
 	options_free(&o);
-	ck_assert_int_eq(parse_o("patience=0.1,saved=/s,saved_max=7,read=available"), 0);
+	ck_assert_int_eq(parse_o("patience=0.1,saved=/s,saved_max=7,read=available,ro"), 0);
 	ck_assert(o.patience_ms == 100 && o.saved_max_mib == 7);
 	ck_assert_str_eq(o.saved, "/s");
 	options_free(&o);
 	ck_assert_int_eq(setenv("HOME", "/home/ann", 1), 0);
-	ck_assert_int_eq(parse_o("saved=~/s,saved_max=1.5G,read=available"), 0);
+	ck_assert_int_eq(parse_o("saved=~/s,saved_max=1.5G,read=available,ro"), 0);
 	ck_assert_uint_eq(o.saved_max_mib, 1536);
 	ck_assert_str_eq(o.saved, "/home/ann/s");
+}
+END_TEST
+
+START_TEST(test_a_writable_mount_ignores_the_options_for_old_data)
+{
+	ck_assert_int_eq(parse_o("ro,read=available,patience=5,saved=/s,saved_max=7,rw"), 0);
+	ck_assert(o.read == READ_LINEARIZABLE && o.saved == NULL && o.patience_ms == 1000);
+	ck_assert_str_eq(o.ignored_option, "read=available");
+	ck_assert_int_eq(options_refuse_ignored(&o, &err), -EINVAL);
+	ck_assert_ptr_nonnull(strstr(err.msg, "use -o ro,read=available"));
+	options_free(&o);
+	ck_assert_int_eq(parse_o("read=local"), 0);
+	ck_assert(o.read == READ_LINEARIZABLE && options_need_lease(&o));
+	ck_assert_int_eq(options_refuse_ignored(&o, &err), -EINVAL);
+	ck_assert_ptr_nonnull(strstr(err.msg, "cache=off"));
+	options_free(&o);
+	ck_assert_int_eq(parse_o("read=local,at=5"), 0);
+	ck_assert(o.read == READ_LOCAL);
+	ck_assert_int_eq(options_refuse_ignored(&o, &err), 0);
 }
 END_TEST
 
@@ -284,8 +303,8 @@ START_TEST(test_a_remount_notices_each_option_that_has_an_effect)
 		    strcmp(word, "commit=write") == 0)
 			continue;
 		ck_assert_msg(is_noticed("suid,dev", word, "7") ||
-		                      is_noticed("read=available", word, "7") ||
-		                      is_noticed("read=available", word, "local") ||
+		                      is_noticed("ro,read=available", word, "7") ||
+		                      is_noticed("ro,read=available", word, "local") ||
 		                      is_noticed("defaults", word, "off"),
 		              "option_changes.c lacks %s", word);
 	}
@@ -302,11 +321,6 @@ START_TEST(test_a_given_timeout_replaces_both_default_times)
 }
 END_TEST
 
-static bool is_timeout(const struct option_row *row)
-{
-	return strcmp(row->words[0], "timeout=SECONDS") == 0;
-}
-
 START_TEST(test_giving_the_default_of_the_help_changes_nothing)
 {
 	uint8_t before[sizeof(o)];
@@ -317,7 +331,7 @@ START_TEST(test_giving_the_default_of_the_help_changes_nothing)
 	memcpy(before, &o, sizeof(o));
 	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
 		if (row->parse == NULL || row->help == NULL ||
-		    strcmp(row->default_text, "none") == 0 || is_timeout(row))
+		    strcmp(row->default_text, "none") == 0)
 			continue;
 		(void)snprintf(word, sizeof(word), "%.*s=%s", (int)strcspn(row->words[0], "="),
 		               row->words[0], row->default_text);
@@ -344,6 +358,7 @@ int main(void)
 	tcase_add_test(t, test_options_of_fstab_are_ignored);
 	tcase_add_test(t, test_owners_modes_and_subtree_are_taken);
 	tcase_add_test(t, test_read_available_has_options_of_its_own);
+	tcase_add_test(t, test_a_writable_mount_ignores_the_options_for_old_data);
 	tcase_add_test(t, test_mount_raftfs_expects_a_cluster_file_first);
 	tcase_add_loop_test(t, test_a_bad_mount_option_is_refused_by_name, 0,
 	                    (int)(sizeof(bad_lists) / sizeof(bad_lists[0])));

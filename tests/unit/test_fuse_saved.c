@@ -310,12 +310,12 @@ static const struct {
 	const char *before, *after, *refusal;
 } option_changes[] = {
         {"rw,nosuid,subdir=/a", "subdir=a,timeout=3,notify,read=available,cache=1M", NULL},
-        {"cache=off", "read=local", NULL},
+        {"ro,cache=off", "ro,read=local", NULL},
         {"rw", "noexec", "a flag of mount(8)"},
         {"rw", "acl", "-o acl"},
         {"rw", "default_permissions", "-o default_permissions"},
         {"rw", "context=a", "SELinux"},
-        {"rw", "read=local", "a cache"},
+        {"ro", "ro,read=local", "a cache"},
         {"rw", "cache=off", "a cache"},
         {"rw", "allow_other", "-o allow_other can"},
         {"compat32", "rw", "-o compat32"},

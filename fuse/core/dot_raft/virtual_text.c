@@ -185,6 +185,8 @@ static void put_read_mode(const struct mount *m, struct buf *b)
 	struct buf since = {0};
 
 	buf_printf(b, "reads: %s\n", options_read_modes[m->options->read]);
+	if (m->options->ignored_option != NULL)
+		buf_printf(b, "ignored_option: %s\n", m->options->ignored_option);
 	if (virtual_put_stale_since(m, &since))
 		buf_printf(b, "stale: since %.*s\n", (int)since.len, (const char *)since.data);
 	buf_free(&since);

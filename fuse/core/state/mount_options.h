@@ -57,6 +57,8 @@ struct mount_options {
 	bool check_permission;
 	bool debug; /* -o debug: log every request */
 	enum read_mode read;
+	/* "read=available" or "read=local" if the mount ignores that option because it is writable; otherwise NULL. */
+	const char *ignored_option;
 	/* -o commit=close was given. This changes only a line in .raft/status. */
 	bool commit_close;
 	bool ro;

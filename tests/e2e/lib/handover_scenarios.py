@@ -100,7 +100,8 @@ def outlast_two_handovers(env, first_programs):
 def move_without_a_quorum(env, first_programs):
     with env.cluster(1) as c:
         with first_programs:
-            a, b = c.mount("a", "timeout=60"), c.mount("b", f"read=available,patience=0.2,notify,saved={env.dir}/data-saved")
+            a, b = c.mount("a", "timeout=60"), c.mount("b", f"ro,read=available,patience=0.2,saved={env.dir}/data-saved")
+            watched = c.mount("watched", "notify")
         copy = env.dir / "data-saved/copy"
         (a / "log").write_text("first\n")
         wait_for(lambda: "saved_lacks" not in (b / ".raft/status").read_text() and
@@ -122,12 +123,13 @@ def move_without_a_quorum(env, first_programs):
         check(is_stale(b), "the successor does not know that the mount is stale")
         equal((b / "log").read_text(), "first\n", "a stale read")
         hand_over(a)
+        hand_over(watched)
         c.resume(1)
         equal(append.result(), 5, "the result of the write")
         equal((a / "log").read_text(), "first\nonce\n", "the file")
 
         wait_for(lambda: not is_stale(b), 20, "mount b to have a quorum")
-        watch = Watch(b.path)
+        watch = Watch(watched.path)
         is_done = False
 
         def create_files():
@@ -140,7 +142,7 @@ def move_without_a_quorum(env, first_programs):
         (a / "seen").touch()
         wait_for(lambda: ("CREATE", "seen") in watch.read(), 10, "the first notification")
         creator = Call(create_files)
-        hand_over(b)
+        hand_over(watched)
         is_done = True
         created = creator.result()
         wait_for(lambda: created <= set(watch.read()), 10, "a notification of each file that was created meanwhile")

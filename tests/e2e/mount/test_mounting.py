@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import time
 
+from handovers import hand_over
 from harness import BIN, Mount, check, equal, errno_of, is_mounted, limit, program, run, sanitizer_reports, slow, text_of, wait_for
 from saved_copies import remembered
 
@@ -165,6 +166,32 @@ def test_wrong_values_of_options_are_refused_by_name(env, shared):
     check(not is_mounted(path), "something is mounted after a refusal")
 
 
+def test_old_data_without_ro_is_refused_by_hand_and_ignored_in_stored_options(env, shared):
+    there, _ = shared.fresh()
+    path, toml = env.dir / "mnt", shared.cluster.toml
+    path.mkdir()
+
+    def check_default(top, option, who):
+        status = (top / ".raft/status").read_text()
+        check(f"reads: linearizable\nignored_option: {option}\n" in status, f"the status of {who}: {status}")
+        put(top / there.name / "file", who.encode())
+        check(not (env.dir / "data-saved").exists(), f"{who} keeps a saved copy")
+
+    for option, more, way_out in (("read=available", f",patience=2,saved={env.dir}/data-saved", "omit the option"),
+                                  ("read=local", "", "cache=off")):
+        done = run([program("raftfs"), path, "--cluster", toml, "-o", option + more], env.dir)
+        check(done.returncode == 2 and f"ro,{option}" in text_of(done) and way_out in text_of(done), text_of(done))
+        done = helper(env, toml, path, "-o", f"rw,{option}{more}")
+        check(done.returncode == 0 and f"ignoring -o {option}" in text_of(done), text_of(done))
+        check_default(path, option, "fstab")
+        unmount(path)
+        mount = Mount(env.dir, option[5:], ["--cluster", toml], option + more, {"RAFTFS_STANDBY": "1"})
+        check_default(mount.path, option, "the service")
+        hand_over(mount)
+        check_default(mount.path, option, "a successor")
+        mount.stop()
+
+
 def test_mount_raftfs_accepts_the_arguments_of_mount_8(env, shared):
     there, _ = shared.fresh()
     put(there / "file", b"x")
@@ -224,27 +251,27 @@ grep -c ' {path} ' /proc/self/mountinfo || true
 
 
 @limit(60)
-def test_local_reads_need_no_quorum_and_see_what_this_mount_wrote(env):
+def test_local_reads_need_no_quorum_and_never_go_back(env):
     with env.cluster() as cluster:
-        mount = cluster.mount("local", "read=local,timeout=2")
+        mount, strict = cluster.mount("local", "ro,read=local,timeout=2"), cluster.mount("strict", "timeout=1")
         check("reads: local\n" in (mount / ".raft" / "status").read_text(), ".raft/status does not say that reads are local")
-        for i in range(200): # any node may answer, and must already have this mount's last write
-            put(mount / f"key{i % 5}", b"%d" % i)
-            equal((mount / f"key{i % 5}").read_bytes(), b"%d" % i, "what this mount wrote a moment ago")
-        strict = cluster.mount("strict", "timeout=1")
+        for i in range(50): # any node may answer, and must already have what this mount has read
+            cluster.ctl("set", f"key{i % 5}", str(i))
+            key = mount / f"key{i % 5}"
+            wait_for(lambda: key.exists() and key.read_bytes() == b"%d" % i, 5, "the new value", every=0.001)
+            equal(key.read_bytes(), b"%d" % i, "what this mount read a moment ago")
         check("reads: linearizable\n" in (strict / ".raft" / "status").read_text(), ".raft/status does not say linearizable")
         cluster.wait_agreed()
         leader = cluster.wait_leader()
         others = [id for id in cluster.ids if id != leader]
         cluster.kill(leader, others[0])
         wait_for(lambda: errno_of((strict / "key0").read_bytes) == "ETIMEDOUT", 10, "linearizable reads to fail")
-        equal((mount / "key4").read_bytes(), b"199", "a local read without a quorum")
+        equal((mount / "key4").read_bytes(), b"49", "a local read without a quorum")
         equal(sorted(os.listdir(mount.path)), [f"key{i}" for i in range(5)], "a listing without a quorum")
-        check(errno_of(put, mount / "key0", b"new") in ("EROFS", "ETIMEDOUT"), "a write without a quorum")
         cluster.start()
         cluster.wait_ready()
-        wait_for(lambda: errno_of(put, mount / "key0", b"back") == "ok", 10, "a write with a quorum")
-        equal((mount / "key0").read_bytes(), b"back", "the value written with a quorum")
+        wait_for(lambda: errno_of(put, strict / "key0", b"back") == "ok", 10, "a write with a quorum")
+        wait_for(lambda: (mount / "key0").read_bytes() == b"back", 10, "the value written with a quorum")
 
 
 def test_nodes_store_their_commit_index_while_clients_keep_writing(env):
@@ -267,7 +294,7 @@ def test_a_restarted_node_answers_local_reads_alone_unless_it_never_caught_up(en
         wait_for(lambda: all(remembered(cluster, id) >= last for id in cluster.ids), 10, "every log to remember what is committed")
         cluster.kill(*cluster.ids)
         cluster.start(1)
-        mount = cluster.mount("alone", "read=local,timeout=5")
+        mount = cluster.mount("alone", "ro,read=local,timeout=5")
         equal((mount / "key").read_bytes(), b"x", "a read from the only node, which was killed before")
         equal(errno_of(os.getxattr, mount / "key", "user.raft.stale"), "ok", "the mark of stale reads")
         mount.stop()
@@ -276,15 +303,15 @@ def test_a_restarted_node_answers_local_reads_alone_unless_it_never_caught_up(en
         cluster.start(1)
         path = env.dir / "mnt"
         path.mkdir()
-        done = run([program("raftfs"), path, "--cluster", cluster.toml, "-o", "read=local,timeout=1.5"], env.dir)
+        done = run([program("raftfs"), path, "--cluster", cluster.toml, "-o", "ro,read=local,timeout=1.5"], env.dir)
         equal(done.returncode, 3, f"exit code of a mount whose only node has lost its data: {text_of(done)}")
 
 
 @limit(60)
 def test_local_reads_switch_to_another_node_when_one_hangs(env):
     with env.cluster() as cluster:
-        mount = cluster.mount("local", "read=local,timeout=5")
-        put(mount / "key", b"x")
+        mount = cluster.mount("local", "ro,read=local,timeout=5")
+        cluster.ctl("set", "key", "x")
         cluster.wait_agreed()
         for id in cluster.ids:
             cluster.pause(id)

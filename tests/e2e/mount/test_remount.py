@@ -149,6 +149,18 @@ def test_mounts_that_cannot_switch_refuse(env):
             host.succeeds("umount", host.path)
 
 
+def test_a_mount_that_can_read_old_data_never_becomes_writable(env):
+    with machine(env) as (_, host):
+        for mode in "read=local", f"read=available,saved={env.dir}/data-saved":
+            host.mount(f"ro,{mode}")
+            for line in f"ro,{mode}", None:
+                host.write_fstab(line)
+                host.refuses("rw", "must stay read-only")
+            host.succeeds("umount", host.path)
+        host.mount("rw")
+        host.refuses("read=available", "needs ro")
+
+
 def test_ro_outlasts_a_handover_and_a_crash(env):
     with env.cluster(1) as cluster:
         m = Mount(env.dir, "a", ["--cluster", cluster.toml], env={"RAFTFS_STANDBY": "1"})

@@ -42,7 +42,7 @@ def service(env, options="", **variables):
     """A mount with the environment of raftfs@.service, and with the file `flag`."""
     with env.cluster(1) as cluster:
         m = Mount(env.dir, "a", ["--cluster", cluster.toml], options, {"RAFTFS_STANDBY": "1", "RAFTFS_SIGTERM_RESTARTS": "1", **variables})
-        (m / "flag").write_text("on")
+        cluster.ctl("set", "flag", "on")
         yield m
         pid = raftfs_of(m)
         guardian = guardian_of(pid)
@@ -114,7 +114,7 @@ def test_a_lost_standby_is_replaced_and_a_pause_of_both_processes_ends_none(env)
 def test_calls_fail_if_a_thread_of_a_killed_raftfs_does_not_end(env):
     """A tracer holds the thread here. In real life it waits for a page that raftfs was to read."""
     seize, resume, trace_exit, wait_all = 0x4206, 7, 0x40, 0x40000000
-    with service(env, f"read=available,saved={env.dir}/data-saved", WATCHDOG_USEC=str(int(slow(2) * 1e6))) as m:
+    with service(env, f"ro,read=available,saved={env.dir}/data-saved", WATCHDOG_USEC=str(int(slow(2) * 1e6))) as m:
         pid = m.proc.pid
         guardian = guardian_of(pid)
         thread = wait_for(lambda: next((int(t) for t in os.listdir(f"/proc/{pid}/task") if int(t) != pid), None), 10, "a second thread")

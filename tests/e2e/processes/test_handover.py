@@ -94,7 +94,7 @@ class FalseSuccessor:
 @limit(120)
 def test_the_old_process_continues_unless_the_new_one_has_taken_the_mount(env):
     with env.cluster(1) as c:
-        m = c.mount("a", "read=available,patience=30")
+        m = c.mount("a")
         (m / "held").touch()
         held = open(m / "held", "r+b", buffering=0)
         fcntl.flock(held, fcntl.LOCK_EX)
