@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include "core/handover/messages.h"
 #include "core/ops/ops.h"
+#include "read_only.h"
 #include "../src/base/files.h"
 #include "../src/base/log.h"
 
@@ -204,6 +205,8 @@ void protocol_process(struct linux_mount *m, struct fuse_in_header *request, siz
 		answer_init(m, request, len);
 	else if (request->opcode > OPCODE_MAX)
 		answer_directly(m, request->unique, ENOSYS, NULL, 0);
+	else if (read_only_refuses(m, request, len))
+		answer_directly(m, request->unique, EROFS, NULL, 0);
 	else
 		(void)messages_process(&m->core, m->session, request, len);
 }

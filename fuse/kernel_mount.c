@@ -79,7 +79,7 @@ static void put_escaped_labels(struct buf *out, const struct mount_options *o)
 char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux)
 {
 	const struct mount_options *o = s->options;
-	const uint64_t flags = can_libfuse_mount(o) ? o->flags : MOUNT_FLAGS_DEFAULT;
+	const uint64_t flags = can_libfuse_mount(o) ? options_kernel_flags(o) : MOUNT_FLAGS_DEFAULT;
 	char source[SOURCE_BYTES];
 	struct buf out = {0};
 
@@ -134,7 +134,8 @@ static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)
 	           getgid(), kernel_has_selinux() ? (const char *)s->options->labels.data : "");
 	put_fuse_options(&data, s->options);
 	buf_put_u8(&data, 0);
-	if (mount(source, s->mountpoint, "fuse.raftfs", s->options->flags, data.data) != 0)
+	if (mount(source, s->mountpoint, "fuse.raftfs", options_kernel_flags(s->options),
+	          data.data) != 0)
 		rc = rfs_err_set(err, -errno, "%s", rfs_strerror(-errno));
 	buf_free(&data);
 	return rc;

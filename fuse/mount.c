@@ -399,7 +399,7 @@ static bool is_remounted(const struct linux_mount *m)
 	uint64_t flags;
 
 	return kernel_mount_read_flags(m->mount_id, &flags) &&
-	       ((flags ^ m->core.options->flags) & MS_RDONLY) != 0;
+	       ((flags ^ options_kernel_flags(m->core.options)) & MS_RDONLY) != 0;
 }
 
 static void begin_saving(const struct linux_mount *m, struct buf *state)

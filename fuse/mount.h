@@ -10,6 +10,7 @@
  *   mount.c            mounts and unmounts
  *   saved_mount.c      describes the mount for the next process; memory_file.c carries that
  *   shell.c            gives the core its clocks and timers, and passes on its questions
+ *   read_only.c        refuses changes where the kernel's flag ro is not enough
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
  *   own_rights.c       asks the cluster for the rights of this host

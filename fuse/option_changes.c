@@ -45,6 +45,8 @@ static bool needs_new_mount(const char *name, const struct mount_options *a,
 
 	if (row->fixed == FIXED_LEASE)
 		return options_need_lease(a) != options_need_lease(b);
+	if (row->fixed == FIXED_NOTIFY)
+		return options_notify_on_ro(a) != options_notify_on_ro(b);
 	return row->fixed != OPTION_MAY_CHANGE;
 }
 

@@ -35,6 +35,8 @@ enum {
 	 * stays the same. */
 	FIXED_LEASE = 10,
 	FIXED_IDMAP = 12,
+	/* Stores options_notify_on_ro(). */
+	FIXED_NOTIFY = 13,
 	FIXED_END = 32,
 };
 
@@ -71,6 +73,18 @@ struct option_row {
 	const char *fixed_name;
 };
 extern const struct option_row option_rows[]; /* The table ends with a row whose `words` is NULL. */
+
+/* Whether the mount has both ro and notify. The kernel then treats it as writable (read_only.h). */
+static inline bool options_notify_on_ro(const struct mount_options *o)
+{
+	return o->notify && o->ro;
+}
+
+/* Returns the flags for mount(2). */
+static inline uint64_t options_kernel_flags(const struct mount_options *o)
+{
+	return o->notify ? o->flags & ~(uint64_t)MS_RDONLY : o->flags;
+}
 
 /* Parse a node id. `name` is "--id " or "-o id=", for the error message. */
 int options_parse_id(struct mount_options *o, const char *name, const char *text,

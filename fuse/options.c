@@ -32,7 +32,7 @@ static const char help_head[] =
         "\n"
         "Mount options. --take-over cannot change those that need a new mount. read= and\n"
         "cache= need a new mount if they turn the cache lease on or off. The lease is\n"
-        "off with read=local or cache=off.\n";
+        "off with read=local or cache=off. notify needs a new mount only with ro.\n";
 
 static const char help_tail[] =
         "\n"
@@ -63,7 +63,8 @@ void options_print_help(void)
 
 	(void)fputs(help_head, stdout);
 	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
-		const char *if_fixed = row->fixed == FIXED_LEASE ? "sometimes" : "yes";
+		const bool is_conditional = row->fixed == FIXED_LEASE || row->fixed == FIXED_NOTIFY;
+		const char *if_fixed = is_conditional ? "sometimes" : "yes";
 
 		for (const char *const *word = row->words; *word != NULL; word++)
 			buf_printf(&words, "%s%s", words.len > 0 ? ", " : "", *word);
@@ -234,10 +235,6 @@ int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 	if (o->debug && !o->level_given)
 		o->level = LOG_LEVEL_DEBUG;
 	*buf_reserve(&o->labels, 1) = '\0';
-	if (o->notify && o->ro)
-		return rfs_err_set(err, -EINVAL,
-		                   "-o ro and notify cannot be used together: the kernel does "
-		                   "not notify programs of changes on a read-only mount");
 	if (o->acl && (o->view.has_uid || o->view.has_gid || o->view.has_mode))
 		return rfs_err_set(
 		        err, -EINVAL,

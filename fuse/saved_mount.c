@@ -58,6 +58,8 @@ static struct fixed_value value_of(const struct mount_options *o, const struct o
 
 	if (row->fixed == FIXED_LEASE)
 		return (struct fixed_value){.number = options_need_lease(o)};
+	if (row->fixed == FIXED_NOTIFY)
+		return (struct fixed_value){.number = options_notify_on_ro(o)};
 	if (row->fixed == FIXED_SUBDIR && o->subdir != NULL)
 		return text_value(o->subdir + strspn(o->subdir, "/"));
 	switch (row->type) {

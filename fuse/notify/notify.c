@@ -82,14 +82,17 @@ struct notify {
 	struct log_limit log_limit;
 };
 
+bool notify_is_notifier(const struct notify *n, pid_t pid)
+{
+	/* While n->child is set, libuv has not reaped the process, so no other one has its id. */
+	return n != NULL && n->child != NULL && n->child->process.pid == pid;
+}
+
 struct expected_change *notify_expected(fuse_req_t req)
 {
 	struct notify *n = linux_mount_of(mount_of(req))->notify;
 
-	/* While n->child is set, libuv has not reaped the process, so no other one has its id. */
-	if (n == NULL || n->child == NULL || n->child->process.pid != fuse_req_ctx(req)->pid)
-		return NULL;
-	return &n->expected;
+	return notify_is_notifier(n, fuse_req_ctx(req)->pid) ? &n->expected : NULL;
 }
 
 static void log_unreported(struct notify *n, const char *why, uint64_t from, uint64_t to)

@@ -46,6 +46,9 @@ struct notify *notify_start(struct mount *m);
 /* Stop the notifier. `stopped` is called once, later, and must free `n`. */
 void notify_stop(struct notify *n, void (*stopped)(struct mount *m));
 
+/* Whether `pid` is the notifier, whose calls change nothing. `n` may be NULL. */
+bool notify_is_notifier(const struct notify *n, pid_t pid);
+
 /* In calls.c: replace those operations of the file system that the notifier calls. The new
  * operations pass the calls of all other processes to the old ones. */
 void notify_wrap_operations(struct fuse_lowlevel_ops *ops);

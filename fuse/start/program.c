@@ -262,7 +262,8 @@ static void adapt_options(struct mount_options *o, const struct saved_mount *sav
 	uint64_t flags;
 
 	/* The options may say ro although the mount was remounted with rw. */
-	if (kernel_mount_read_flags((int)saved->mount_id, &flags) && (flags & MS_RDONLY) == 0)
+	if (!o->notify && kernel_mount_read_flags((int)saved->mount_id, &flags) &&
+	    (flags & MS_RDONLY) == 0)
 		options_ignore_read_mode(o);
 	/* A mount that began with read=local has no cache lease, and cannot get one. */
 	if (options_ignore_read_local(o) && !saved_mount_has_lease(saved))

@@ -266,7 +266,12 @@ static int switch_access(const struct remount *r)
 	if (r->wanted.at != NULL && r->wanted.rw)
 		return refuse(r, "a mount with at= shows the past, so it needs the option ro",
 		              NULL);
-	if (((r->flags ^ r->wanted.flags) & MS_RDONLY) == 0)
+	if (r->wanted.notify && r->wanted.ro != r->running->options.ro)
+		return refuse(r,
+		              "a mount with notify cannot switch between ro and rw. Unmount and "
+		              "mount again",
+		              NULL);
+	if (((r->flags ^ options_kernel_flags(&r->wanted)) & MS_RDONLY) == 0)
 		return 0;
 	if (!r->wanted.ro && has_reader_certificate(r->running))
 		return refuse(r, "its certificate has the role reader, which can never write",

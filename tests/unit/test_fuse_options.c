@@ -193,7 +193,6 @@ static const struct {
         {"timeout=nan", "-o timeout=nan"},
         {"timeout=1e9", "timeout=1e9"},
         {"commit=never", "-o commit=never"},
-        {"notify,ro", "-o ro and notify"},
         {"acl,umask=022", "-o acl and umask="},
         {"uid=1,acl", "-o acl and uid="},
         {"gid=1,acl", "-o acl and gid="},

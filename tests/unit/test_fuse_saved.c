@@ -311,6 +311,7 @@ static const struct {
 } option_changes[] = {
         {"rw,nosuid,subdir=/a", "subdir=a,timeout=3,notify,read=available,cache=1M", NULL},
         {"ro,cache=off", "ro,read=local", NULL},
+        {"ro,notify", "ro", "-o notify on a read-only mount"},
         {"rw", "noexec", "a flag of mount(8)"},
         {"rw", "acl", "-o acl"},
         {"rw", "default_permissions", "-o default_permissions"},

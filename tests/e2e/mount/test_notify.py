@@ -9,6 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from handovers import hand_over, take_over
 from harness import check, equal, errno_of, limit, need_mappings_with_direct_io, wait_for
 from inotify_events import Watch, applied, settle, status_of, two_mounts
 
@@ -239,3 +240,25 @@ def test_removals_are_reported_if_their_directory_vanishes_in_the_same_entry(env
             keys = [*(f"svc/web/{name}" for name in names), "svc/web", "svc"]
             cluster.ctl("txn", data="".join(f"delete {key}\n" for key in keys).encode())
             watch.gets(*(("DELETE", name) for name in names), ("DELETE_SELF", ""))
+
+
+@limit(60)
+def test_a_read_only_mount_reports_changes_and_refuses_its_own(env):
+    with env.cluster(1) as cluster:
+        a, b = cluster.mount("a"), cluster.mount("b", f"ro,notify,read=available,saved={env.dir}/data-saved")
+        os.mkdir(a / "d")
+        settle(cluster, b)
+        with Watch(b.path) as w:
+            (a / "new").write_text("hello")
+            w.gets(("CREATE", "new"), ("MODIFY", "new"), ("CLOSE_WRITE", "new"), what="a new file")
+            os.rename(a / "new", a / "f")
+            w.gets(("MOVED_FROM", "new"), ("MOVED_TO", "f"), what="a rename")
+        f, new = b / "f", b / "new"
+        hand_over(b)
+        for call, *args in ((os.open, f, os.O_WRONLY), (os.open, f, os.O_RDWR), (os.open, f, os.O_TRUNC), (os.open, new, os.O_CREAT),
+                            (os.open, b.path, os.O_TMPFILE | os.O_RDWR), (os.mkdir, new), (os.mkfifo, new), (os.symlink, "x", new),
+                            (os.link, f, new), (os.rename, f, new), (os.unlink, f), (os.rmdir, b / "d"), (os.chmod, f, 0o600),
+                            (os.truncate, f, 0), (os.utime, f), (os.setxattr, f, "user.a", b"x"), (os.removexattr, f, "user.a")):
+            equal(errno_of(call, *args), "EROFS", f"{call.__name__}{args}")
+        equal((f.read_text(), os.access(f, os.W_OK)), ("hello", False), "the file, and whether it is writable")
+        equal(take_over(b, "--cluster", cluster.toml, "-o", "ro").returncode, 5, "exit code of a handover that drops notify")

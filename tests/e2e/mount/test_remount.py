@@ -156,7 +156,14 @@ def test_a_mount_that_can_read_old_data_never_becomes_writable(env):
             for line in f"ro,{mode}", None:
                 host.write_fstab(line)
                 host.refuses("rw", "must stay read-only")
+            host.succeeds("mount", "-i", "-o", "remount,rw", host.path)
+            equal(host.write(), "EROFS", "a write after a remount that has bypassed raftfs")
             host.succeeds("umount", host.path)
+        host.mount("ro,notify")
+        host.remount()
+        host.refuses("rw", "notify")
+        equal(host.write(), "EROFS", "a write on a mount with ro and notify")
+        host.succeeds("umount", host.path)
         host.mount("rw")
         host.refuses("read=available", "needs ro")
 
