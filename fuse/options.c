@@ -155,16 +155,21 @@ void options_init(struct mount_options *o)
 	                            .view = VIEW_WHOLE};
 }
 
+static void reset_copy_options(struct mount_options *o)
+{
+	o->patience_ms = MOUNT_PATIENCE_MS_DEFAULT;
+	o->saved_max_mib = MOUNT_SAVED_MIB_DEFAULT;
+	free(o->saved);
+	o->saved = NULL;
+}
+
 void options_ignore_read_mode(struct mount_options *o)
 {
 	if (o->read == READ_LINEARIZABLE)
 		return;
 	o->ignored_option = o->read == READ_LOCAL ? "read=local" : "read=available";
 	o->read = READ_LINEARIZABLE;
-	o->patience_ms = MOUNT_PATIENCE_MS_DEFAULT;
-	o->saved_max_mib = MOUNT_SAVED_MIB_DEFAULT;
-	free(o->saved);
-	o->saved = NULL;
+	reset_copy_options(o);
 }
 
 bool options_ignore_read_local(const struct mount_options *o)
@@ -174,6 +179,9 @@ bool options_ignore_read_local(const struct mount_options *o)
 
 int options_refuse_ignored(const struct mount_options *o, struct rfs_err *err)
 {
+	if (o->ignores_copy_options)
+		return rfs_err_set(err, -EINVAL,
+		                   "-o patience=, saved= and saved_max= need -o ro,read=available");
 	if (o->ignored_option == NULL)
 		return 0;
 	return rfs_err_set(
@@ -186,19 +194,20 @@ int options_refuse_ignored(const struct mount_options *o, struct rfs_err *err)
 	                : "omit the option: calls then wait until a majority is back");
 }
 
-static int finish_available(struct mount_options *o, struct rfs_err *err)
+static void finish_read_mode(struct mount_options *o)
 {
-	if (o->read != READ_AVAILABLE &&
-	    (o->patience_ms != 0 || o->saved != NULL || o->saved_max_mib != 0))
-		return rfs_err_set(err, -EINVAL,
-		                   "-o patience=, saved= and saved_max= need -o ro,read=available");
+	const bool has_copy_options =
+	        o->patience_ms != 0 || o->saved != NULL || o->saved_max_mib != 0;
+
+	o->ignores_copy_options = has_copy_options && o->read != READ_AVAILABLE;
+	if (o->ignores_copy_options)
+		reset_copy_options(o);
 	if (o->patience_ms == 0)
 		o->patience_ms = MOUNT_PATIENCE_MS_DEFAULT;
 	if (o->saved_max_mib == 0)
 		o->saved_max_mib = MOUNT_SAVED_MIB_DEFAULT;
 	if (!o->ro)
 		options_ignore_read_mode(o);
-	return 0;
 }
 
 /* mount(8) passes "rw" to its helper unless the user wrote "ro", so only raftfs itself refuses it. */
@@ -243,7 +252,8 @@ int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 		        o->view.has_uid   ? "uid="
 		        : o->view.has_gid ? "gid="
 		                          : "umask=");
-	return finish_available(o, err);
+	finish_read_mode(o);
+	return 0;
 }
 
 int options_parse(struct mount_options *o, int argc, char *const argv[], bool is_root,

@@ -105,6 +105,10 @@ static void warn_of_ignored_option(const struct program *p)
 {
 	const char *option = p->options.ignored_option;
 
+	if (p->options.ignores_copy_options)
+		log_warn("ignoring -o patience=, saved= and saved_max= for %s, because they need "
+		         "ro,read=available",
+		         p->mountpoint);
 	if (option != NULL)
 		log_warn("ignoring -o %s for %s, because that option needs ro. Reads are always "
 		         "current, and calls wait during an outage. For a read-only mount that "

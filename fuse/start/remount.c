@@ -174,6 +174,8 @@ static int check_read_mode(struct remount *r)
 		                  options_read_modes[running->read]);
 		return refuse(r, err.msg, NULL);
 	}
+	if (running->ignores_copy_options)
+		wanted->ignores_copy_options = false;
 	return options_refuse_ignored(wanted, &err) == 0 ? 0 : refuse(r, err.msg, NULL);
 }
 

@@ -114,7 +114,8 @@ START_TEST(test_read_available_has_options_of_its_own)
 	                                    "read=available,saved_max=4001"};
 
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
-		ck_assert_int_eq(parse_o(wrong[i]), -EINVAL);
+		if (parse_o(wrong[i]) == 0)
+			ck_assert(o.ignores_copy_options && options_refuse_ignored(&o, &err) == -EINVAL);
 		options_free(&o);
 	}
 	ck_assert_int_eq(parse_o("ro,read=available"), 0);
@@ -138,6 +139,9 @@ START_TEST(test_a_writable_mount_ignores_the_options_for_old_data)
 	ck_assert_str_eq(o.ignored_option, "read=available");
 	ck_assert_int_eq(options_refuse_ignored(&o, &err), -EINVAL);
 	ck_assert_ptr_nonnull(strstr(err.msg, "use -o ro,read=available"));
+	options_free(&o);
+	ck_assert_int_eq(parse_o("saved=/s,saved_max=7"), 0);
+	ck_assert(o.ignores_copy_options && o.saved == NULL && o.ignored_option == NULL);
 	options_free(&o);
 	ck_assert_int_eq(parse_o("read=local"), 0);
 	ck_assert(o.read == READ_LINEARIZABLE && options_need_lease(&o));

@@ -59,6 +59,7 @@ struct mount_options {
 	enum read_mode read;
 	/* "read=available" or "read=local" if the mount ignores that option because it is writable; otherwise NULL. */
 	const char *ignored_option;
+	bool ignores_copy_options; /* patience=, saved= or saved_max= came without read=available */
 	/* -o commit=close was given. This changes only a line in .raft/status. */
 	bool commit_close;
 	bool ro;
