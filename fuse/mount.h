@@ -39,8 +39,7 @@
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
- *   optimistic_grant.c grants the shared locks that the cluster cannot grant; lock_upgrades.c turns
- *                      them into real ones after an outage
+ *   optimistic_grant.c grants the shared locks that the cluster cannot grant
  *   directory_mirrors.c  takes the cluster's lock of a directory that a program has locked
  *   session_end.c      finds out which locks have survived the session
  *
@@ -60,13 +59,13 @@
  * requests/: the life of a request to the cluster
  *   checks.c           ends requests after a signal or a timeout
  *   reroute.c          moves the requests when an outage begins or ends
- *   request.c          starts, sends and ends requests; waiting.c has their queues
- *   detours.c          decides about the requests that cannot go to the cluster now
+ *   request.c          starts, sends and ends requests; progress.c has their states and queues
+ *   top_directory.c    answers for the top directory in an outage
  *   stale_reads.c      keeps a stale read from returning an older state than the mount has seen
- *   outage.c           decides which requests wait through an outage, and for how long
+ *   outage.c           decides where a call waits through an outage; waiting_calls.c names those calls
  *   failures.c         reports failed requests
  *   usage.c            counts requests for `raftctl top`
- *   timeouts.c         how long a request waits after another one has timed out
+ *   timeouts.c         the deadlines of -o timeout=
  *
  * locks/: locks, and what waits for them
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
@@ -89,7 +88,7 @@
  * state/: the tables of the mount
  *   local_user.c       what a mode or an access control list allows a user
  *   lost_inodes.c      separates the inodes of a lost state from the present ones
- *   mount_state.h      struct mount and struct request
+ *   mount_state.h      struct mount; request_state.h has struct request
  *   removed_files.c    decides which removed files are in use
  *   kernel_inodes.c    the inodes that the kernel holds, and answers for removed directories
  *   open_directories.c the directories that programs have open

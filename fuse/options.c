@@ -148,7 +148,6 @@ static int parse_mountpoint(struct mount_options *o, int n_words, char *const wo
 void options_init(struct mount_options *o)
 {
 	*o = (struct mount_options){.timeout_ms = MOUNT_TIMEOUT_MS_DEFAULT,
-	                            .outage_ms = MOUNT_OUTAGE_MS_DEFAULT,
 	                            .cache_bytes = MOUNT_CACHE_BYTES_DEFAULT,
 	                            .flags = MOUNT_FLAGS_DEFAULT,
 	                            .level = LOG_LEVEL_INFO,
@@ -239,8 +238,6 @@ int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 		return err->code;
 	if (o->allow_other || !is_root || o->acl || o->idmap == IDMAP_ON)
 		o->check_permission = true;
-	if (o->has_timeout)
-		o->outage_ms = o->timeout_ms;
 	if (o->debug && !o->level_given)
 		o->level = LOG_LEVEL_DEBUG;
 	*buf_reserve(&o->labels, 1) = '\0';

@@ -7,11 +7,11 @@
 #include "handover/messages.h"
 #include "locks/lock_probes.h"
 #include "ops/directory_mirrors.h"
-#include "ops/lock_upgrades.h"
 #include "ops/ops.h"
 #include "caches/pages.h"
 #include "requests/checks.h"
 #include "requests/request.h"
+#include "requests/top_directory.h"
 #include "requests/usage.h"
 #include "dot_raft/virtual.h"
 #include "open_files/writing.h"
@@ -74,7 +74,7 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                     * use those of a crashed raftfs. */
 	                    .last_handle = s->id >> 1,
 	                    .kernel_drops_names = s->kernel_drops_names};
-	m->view.root = s->root;
+	m->view.root = s->root != 0 ? s->root : FS_ROOT_INO;
 	m->commands.last_number = (uint32_t)s->id;
 	m->started_s = (time_t)(m->shell->date_ns(m) / 1000000000u);
 }
@@ -93,6 +93,7 @@ void mount_begin(struct mount *m)
 	client_on_drop(m->client, on_object_dropped, m);
 	client_on_unclaimed(m->client, lock_on_unclaimed, m);
 	client_on_top(m->client, usage_put_sample, m);
+	top_directory_start(m);
 	kernel_cache_start(m);
 	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
 	mount_set_timer(m, MOUNT_TIMER_LOCKS, 0);
@@ -113,10 +114,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 		going_back_look_up(m);
 		break;
 	case MOUNT_TIMER_WRITING: writing_report(m); break;
-	case MOUNT_TIMER_LOCKS:
-		lock_probes_on_timer(m);
-		lock_upgrades_start(m);
-		break;
+	case MOUNT_TIMER_LOCKS: lock_probes_on_timer(m); break;
 	case MOUNT_TIMER_DIRECTORIES: directory_mirrors_on_timer(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}
@@ -140,6 +138,7 @@ void mount_close(struct mount *m)
 	cancel_request(&m->writing.sent);
 	cancel_request(&m->pages.probe);
 	lock_probes_cancel(m);
+	top_directory_stop(m);
 	client_on_drop(m->client, NULL, NULL);
 	client_on_unclaimed(m->client, NULL, NULL);
 	client_on_top(m->client, NULL, NULL);
@@ -154,7 +153,6 @@ void mount_free(struct mount *m)
 	kernel_cache_free(m);
 	removed_files_free(&m->in_use.files);
 	seen_files_clear(&m->seen);
-	stale_bases_clear(&m->stale_bases);
 	repeated_calls_clear(&m->repeated_calls);
 	messages_free(m);
 	usage_free(m);

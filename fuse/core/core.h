@@ -19,7 +19,7 @@ struct mount_setup {
 	const struct mount_options *options;
 	/* These names appear in log messages and in .raft/status. */
 	const char *mountpoint, *cluster;
-	uint64_t root; /* inode of the mounted directory */
+	uint64_t root; /* inode of the mounted directory; 0: the core must resolve subdir= */
 	/* The history point that the mount shows (-o at=), or 0 for the current files. */
 	uint64_t at;
 	uint64_t id; /* a random number that identifies this mount */

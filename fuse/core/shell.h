@@ -20,7 +20,7 @@ enum mount_timer {
 	MOUNT_TIMER_IN_USE,       /* reports which removed files are still in use */
 	MOUNT_TIMER_KERNEL_CACHE, /* waits for names in the kernel's cache to expire */
 	MOUNT_TIMER_WRITING,      /* reports which files are open for writing */
-	MOUNT_TIMER_LOCKS,        /* finds and reports lost locks, and upgrades optimistic ones */
+	MOUNT_TIMER_LOCKS,        /* finds and reports lost locks */
 	MOUNT_TIMER_DIRECTORIES,  /* takes and releases the cluster's locks of directories */
 };
 #define MOUNT_TIMERS 7u
@@ -28,21 +28,27 @@ enum mount_timer {
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
 enum caller_signals {
-	CALLER_CONTINUES, /* no signal asks the process to exit, so it needs the reply */
-	/* The process has a pending SIGTERM or SIGHUP, and a handler for it. It may reload or shut down cleanly, so
-	 * its changes must not fail. */
-	CALLER_HANDLES_STOP,
-	/* The process has a pending SIGINT or SIGQUIT, as after Ctrl-C, or a signal that will probably end it. */
+	CALLER_CONTINUES, /* the process handles or ignores its pending signals, so it needs the reply */
+	/* A pending signal will end the process, or a person has typed Ctrl-C at its terminal. */
 	CALLER_STOPS,
 	CALLER_KILLED,  /* a signal kills the process, so it never sees the reply */
 	CALLER_UNKNOWN, /* the process has exited, or /proc does not show it */
+};
+
+/* What a system call does with the path that it names. */
+enum call_kind {
+	CALL_UNKNOWN,
+	/* It locks a directory to create, remove or rename a name. The kernel may not repeat it after ESTALE from the
+	 * lookup of that name. */
+	CALL_LOCKS_DIRECTORY,
+	CALL_WALKS, /* the kernel repeats it after ESTALE from any lookup */
 };
 
 enum available_route {
 	AVAILABLE_CLUSTER, /* send the operation to the cluster, as usual */
 	/* Read from this host's own node or its copy of the files, which may be stale (available_read()). */
 	AVAILABLE_SOURCE,
-	AVAILABLE_REFUSE, /* the operation needs a quorum: let it wait, or fail it with RFS_ENOQUORUM */
+	AVAILABLE_REFUSE, /* the operation needs a quorum: fail it with RFS_ENOQUORUM */
 	/* Queue the operation until the inode of the mounted directory is known. */
 	AVAILABLE_WAIT,
 };
@@ -112,13 +118,9 @@ struct mount_processes {
 	/* Get the user and group with which the thread accesses files (fsuid and fsgid). If they are unknown, *who does
 	 * not change. */
 	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);
-	/* The next four pointers may be NULL. The mount then behaves as if they returned false. */
+	/* The next three pointers may be NULL. The mount then behaves as if they returned false or CALL_UNKNOWN. */
 
-	/* Whether the thread is in a system call that changes a file or a directory, or that opens a file for
-	 * writing. */
-	bool (*is_changing)(const struct mount *m, pid_t tid);
-	/* Whether that system call names a path, and is not open(2). */
-	bool (*changes_path)(const struct mount *m, pid_t tid);
+	enum call_kind (*call_kind)(const struct mount *m, pid_t tid);
 	/* Whether the thread is in access(2) with W_OK. */
 	bool (*tests_writing)(const struct mount *m, pid_t tid);
 	/* Append the thread's supplementary groups as an array of uint32_t. Returns false if they are unknown. */

@@ -31,7 +31,11 @@
  * thousandth of this time. */
 #define HANDLING_CPU_NS 5000000u
 
-/* In /proc/PID/stat, the flags are this many fields after the name. */
+#define STATM_CODE_FIELD 3u
+
+/* In /proc/PID/stat, these fields are so many after the name. */
+#define STAT_GROUP_AFTER_NAME 3u
+#define STAT_TERMINAL_GROUP_AFTER_NAME 6u
 #define STAT_FLAGS_AFTER_NAME 7u
 #define PF_FORKNOEXEC         0x40u /* the flag for "forked, but no execve(2) since" */
 
@@ -49,7 +53,9 @@
 
 /* await_system_call() returns this for a thread that is in no system call, such as a worker of io_uring. */
 #define OUTSIDE_CALLS (-2)
-#define CALL_ARGS     6u
+/* It also gets the stack pointer, which follows the six arguments. */
+#define CALL_STACK    6u
+#define CALL_ARGS     7u
 
 /* ---- descriptors ---- */
 
@@ -242,6 +248,14 @@ static bool may_be_shell(pid_t pid)
 	return fnmatch("@(*sh|*sh[-. 0-9]*|busybox*)", basename(exe), FNM_EXTMATCH) == 0;
 }
 
+/* Returns the number that follows `n_fields` spaces in `text`, or 0. */
+static long number_after(const char *text, unsigned n_fields)
+{
+	for (unsigned i = 0; i < n_fields && text != NULL; i++)
+		text = strchr(text + 1, ' ');
+	return text != NULL ? strtol(text, NULL, 10) : 0;
+}
+
 /* Whether the process is a forked worker; see mount_processes.is_worker. Reading `exe` and `stat` in /proc could block
  * during execve(2) (files.h). That cannot happen here, because the process's only thread waits for the mount in another
  * system call. */
@@ -254,10 +268,7 @@ static bool is_worker(const struct mount *m, pid_t pid)
 	if (at == NULL || proc_number(at, "\nThreads:", 10) != 1 || may_be_shell(pid) ||
 	    !proc_read_file(pid, "stat", text, sizeof(text)))
 		return false;
-	at = strrchr(text, ')');
-	for (unsigned i = 0; i < STAT_FLAGS_AFTER_NAME && at != NULL; i++)
-		at = strchr(at + 1, ' ');
-	return at != NULL && (strtoul(at, NULL, 10) & PF_FORKNOEXEC) != 0;
+	return (number_after(strrchr(text, ')'), STAT_FLAGS_AFTER_NAME) & PF_FORKNOEXEC) != 0;
 }
 
 bool process_has_variable(pid_t pid, const char *name, const char *value)
@@ -356,6 +367,20 @@ static bool is_exiting(const struct mount *m, pid_t tid)
 	return tid > 0 && proc_read_file(tid, "statm", sizes, sizeof(sizes)) && sizes[0] == '0';
 }
 
+/* Whether a Ctrl-C at its terminal reaches the process. Reading `stat` could block during execve(2) (files.h). Such a
+ * process has no code yet, and is about to lose its signal handlers. */
+static bool is_in_foreground(pid_t tid)
+{
+	char text[512];
+
+	if (!proc_read_file(tid, "statm", text, sizeof(text)) || number_after(text, STATM_CODE_FIELD) == 0)
+		return true;
+	if (!proc_read_file(tid, "stat", text, sizeof(text)))
+		return true;
+	return number_after(strrchr(text, ')'), STAT_GROUP_AFTER_NAME) ==
+	       number_after(strrchr(text, ')'), STAT_TERMINAL_GROUP_AFTER_NAME);
+}
+
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 {
 	/* These end no process, even without a handler. */
@@ -376,10 +401,11 @@ static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 	 * was pending first. */
 	if ((pending & signal_bit(SIGKILL)) != 0)
 		return CALLER_KILLED;
-	if ((pending & (signal_bit(SIGINT) | signal_bit(SIGQUIT) | ~(handled | harmless))) != 0)
+	if ((pending & ~(handled | harmless)) != 0)
 		return CALLER_STOPS;
-	return (pending & (signal_bit(SIGTERM) | signal_bit(SIGHUP))) != 0 ? CALLER_HANDLES_STOP
-	                                                                   : CALLER_CONTINUES;
+	if ((pending & (signal_bit(SIGINT) | signal_bit(SIGQUIT))) != 0 && is_in_foreground(tid))
+		return CALLER_STOPS;
+	return CALLER_CONTINUES;
 }
 
 /* ---- system calls ---- */
@@ -476,68 +502,41 @@ static bool appends(const struct mount *m, pid_t tid, uint64_t ino, int flags)
 	return matches(m, tid, name, ino, flags) == PROCESS_YES;
 }
 
-static bool is_listed(long number, const long *list, size_t n)
+/* Only the place of a wait depends on this. A call that is not known to be repeated after ESTALE is CALL_UNKNOWN: one that
+ * is newer than this code, has its flags in memory, or comes from a 32-bit program. */
+static enum call_kind find_call_kind(const struct mount *, pid_t tid)
 {
-	while (n > 0 && list[n - 1] != number)
-		n--;
-	return n > 0;
-}
-
-/* Returns the flags of an open(2), or O_RDONLY for another call. */
-static uint64_t open_flags_of(long number, const uint64_t args[CALL_ARGS])
-{
-#ifdef SYS_open
-	if (number == SYS_open)
-		return args[1];
-#endif
-	return number == SYS_openat ? args[2] : O_RDONLY;
-}
-
-/* The calls of 32-bit programs have other numbers, so they are not recognized. */
-static bool is_change_of_path(long number, const uint64_t args[CALL_ARGS])
-{
-	static const long calls[] = {
-	        SYS_truncate,  SYS_mkdirat,   SYS_mknodat,     SYS_unlinkat,     SYS_linkat,
-	        SYS_symlinkat, SYS_renameat,  SYS_renameat2,   SYS_fchmodat,     SYS_fchownat,
-	        SYS_setxattr,  SYS_lsetxattr, SYS_removexattr, SYS_lremovexattr,
-#ifdef SYS_open
-	        SYS_creat,     SYS_mkdir,     SYS_mknod,       SYS_unlink,       SYS_rmdir,
-	        SYS_link,      SYS_symlink,   SYS_rename,      SYS_chmod,        SYS_chown,
-	        SYS_lchown,
-#endif
-	};
-
-	/* Without a path, utimensat(2) changes an open file. An empty path does the same in fchownat(2). */
-	if (number == SYS_utimensat)
-		return args[1] != 0 && (args[3] & AT_EMPTY_PATH) == 0;
-	if (number == SYS_fchownat && (args[4] & AT_EMPTY_PATH) != 0)
-		return false;
-	return is_listed(number, calls, sizeof(calls) / sizeof(calls[0]));
-}
-
-static bool changes_path(const struct mount *m, pid_t tid)
-{
-	uint64_t args[CALL_ARGS] = {0};
+	uint64_t args[CALL_ARGS] = {};
 	const long number = await_system_call(tid, args);
 
-	(void)m;
-	return is_change_of_path(number, args);
-}
-
-static bool is_changing(const struct mount *m, pid_t tid)
-{
-	static const long calls[] = {
-	        SYS_write,     SYS_writev,          SYS_pwrite64,  SYS_pwritev,      SYS_pwritev2,
-	        SYS_ftruncate, SYS_fallocate,       SYS_fchmod,    SYS_fchown,       SYS_fchownat,
-	        SYS_utimensat, SYS_copy_file_range, SYS_fsetxattr, SYS_fremovexattr,
-	};
-	uint64_t args[CALL_ARGS] = {0};
-	const long number = await_system_call(tid, args);
-
-	(void)m;
-	return is_listed(number, calls, sizeof(calls) / sizeof(calls[0])) ||
-	       is_change_of_path(number, args) ||
-	       (open_flags_of(number, args) & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0;
+	if (number < 0 || number > SYS_faccessat2 || args[CALL_STACK] <= UINT32_MAX)
+		return CALL_UNKNOWN;
+	switch (number) {
+#ifdef SYS_open
+	case SYS_open: return (args[1] & O_CREAT) != 0 ? CALL_LOCKS_DIRECTORY : CALL_WALKS;
+	case SYS_creat:
+	case SYS_mkdir:
+	case SYS_mknod:
+	case SYS_symlink:
+	case SYS_link:
+	case SYS_unlink:
+	case SYS_rmdir:
+	case SYS_rename:
+#endif
+	case SYS_mkdirat:
+	case SYS_mknodat:
+	case SYS_symlinkat:
+	case SYS_linkat:
+	case SYS_bind:
+	case SYS_unlinkat:
+	case SYS_renameat:
+	case SYS_renameat2: return CALL_LOCKS_DIRECTORY;
+	case SYS_openat: return (args[2] & O_CREAT) != 0 ? CALL_LOCKS_DIRECTORY : CALL_WALKS;
+	case SYS_openat2:
+	case SYS_open_by_handle_at:
+	case SYS_io_uring_enter: return CALL_UNKNOWN;
+	default: return CALL_WALKS;
+	}
 }
 
 static bool tests_writing(const struct mount *m, pid_t tid)
@@ -621,8 +620,7 @@ const struct mount_processes linux_processes = {
         .copy_length = find_copy_length,
         .appends = appends,
         .find_user = find_user,
-        .is_changing = is_changing,
-        .changes_path = changes_path,
+        .call_kind = find_call_kind,
         .tests_writing = tests_writing,
         .get_groups = get_groups,
         .get_label = get_label,

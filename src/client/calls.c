@@ -162,9 +162,11 @@ const struct fs_op *client_get_op(const struct client_req *r)
 	return r->op;
 }
 
-void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx))
+bool client_may_have_effect(const struct client_req *r)
 {
-	r->extend = extend;
+	if (r->where == REQ_DONE)
+		return r->err != RFS_ENOQUORUM;
+	return r->open_mask != 0 || r->maybe;
 }
 
 void client_take_over(struct client_req *r, uint64_t timeout_ms, void *ctx)
@@ -260,9 +262,9 @@ uint64_t client_room_to_read_ahead(struct client *c, const struct fs_op *read)
 	return cache != NULL ? cache_room_to_read_ahead(cache, read) : 0;
 }
 
-uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms)
+uint64_t client_outage_ms(const struct client *c)
 {
-	const uint64_t ms = silence_ms(&c->requests.silence, client_now(&c->core), waited_ms);
+	const uint64_t ms = silence_ms(&c->requests.silence, client_now(&c->core));
 
 	return ms == UINT64_MAX ? ms : min_u64(ms, client_restart_age_ms(c));
 }

@@ -147,9 +147,8 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
                                  client_cb cb, void *ctx);
 
 const struct fs_op *client_get_op(const struct client_req *r);
-/* When the deadline of a request that was just submitted passes, call `extend` with the request's context. It returns
- * how much longer the request may wait, or 0. It must not start or end requests. */
-void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx));
+/* Whether a change that has no result yet may have taken effect, or may still do so. */
+bool client_may_have_effect(const struct client_req *r);
 
 /* Name the local user who has caused a request that was just submitted. The log entry records it. */
 void client_set_uid(struct client_req *r, uint32_t uid);
@@ -199,10 +198,9 @@ void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx);
 bool client_leader_is_busy(const struct client *c);
 /* How long ago timeouts have last begun again (client_opts.timeouts); UINT64_MAX: never. */
 uint64_t client_restart_age_ms(const struct client *c);
-/* How long the current outage has lasted, for a call that began `waited_ms` ago. That is the time without any answer of
- * the leader, but at least the time that the call has waited since the previous outage ended. The time begins again like
- * a timeout, and after this process was frozen. UINT64_MAX: the leader has never answered. */
-uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms);
+/* For how long the leader has answered no request. The time begins again like a timeout, and after this process was frozen.
+ * UINT64_MAX: the leader has never answered. */
+uint64_t client_outage_ms(const struct client *c);
 /* How much longer than usual the leader may be silent, because links are poor or full. */
 uint64_t client_slack_ms(const struct client *c);
 /* Whether bytes have just crossed a slow link to or from the leader, while more were waiting. */
@@ -237,7 +235,7 @@ void client_hold_confirmations(struct client *c, bool hold);
 
 /* Free a request without calling its callback. A change may still take effect. */
 void client_cancel(struct client_req *r);
-/* Give a read whose callback was not called yet another context, and a timeout that begins now. */
+/* Give a request whose callback was not called yet another context, and a timeout that begins now. */
 void client_take_over(struct client_req *r, uint64_t timeout_ms, void *ctx);
 /* End a request as if its deadline had passed. The next turn of the loop calls its callback. */
 void client_expire(struct client_req *r);

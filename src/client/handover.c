@@ -16,7 +16,7 @@ struct saved_client {
 	uint32_t changes_len, locks_len;
 	struct wire_fingerprint seen, seen_elsewhere;
 	bool leader_has_answered;
-	uint64_t outage_ms, longest_outage_ms; /* for a new call, and for the oldest possible one */
+	uint64_t outage_ms;
 };
 
 /* An unfinished change, as it is saved for the new process. This struct also saves a lock that the client has granted
@@ -52,7 +52,7 @@ static const struct field client_list[] = {
         [17] = FIELD(seen_elsewhere.term_id),
         [18] = FIELD(leader_has_answered),
         [19] = FIELD(outage_ms),
-        [20] = FIELD(longest_outage_ms),
+        /* 20 is retired */
 };
 #undef STRUCT
 
@@ -130,8 +130,7 @@ void client_save(const struct client *c, struct buf *out)
 	                         .session_timeout_ms = c->core.opts.session_timeout_ms,
 	                         .protocol_version = c->core.protocol_version,
 	                         .leader_has_answered = c->requests.silence.has_answered,
-	                         .outage_ms = client_outage_ms(c, 0),
-	                         .longest_outage_ms = client_outage_ms(c, UINT64_MAX),
+	                         .outage_ms = client_outage_ms(c),
 	                         .seen = client_seen(c),
 	                         .seen_elsewhere = c->links.question.seen[WIRE_SEEN_ELSEWHERE]};
 	struct buf changes = {0}, locks = {0};
@@ -345,8 +344,7 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 	if (c->nearest.index_seen < saved.index_seen)
 		c->nearest.index_seen = saved.index_seen;
 	if (saved.leader_has_answered)
-		silence_inherit(&c->requests.silence, client_now(&c->core), saved.outage_ms,
-		                saved.longest_outage_ms);
+		silence_inherit(&c->requests.silence, client_now(&c->core), saved.outage_ms);
 	seen_inherit(c, &saved.seen, &saved.seen_elsewhere);
 	client_await_session(c, false);
 	return 0;

@@ -72,8 +72,6 @@ void route_expire(struct route *rt)
 			req_restart_timeout(r, restart_ms);
 			continue;
 		}
-		if (req_extend_deadline(r))
-			continue;
 		if (r->owner == REQ_OF_CALLER)
 			set_timeout_error(rt->requests, r);
 		if (r->owner == REQ_CLOSES_SESSION)
@@ -152,7 +150,7 @@ static void end_if_session_is_over(struct route *rt, uint64_t id)
 static void note_answer(struct route *rt, const struct client_req *r)
 {
 	if (!nearest_answers(rt->nearest, r))
-		silence_note_answer(&rt->requests->silence, client_now(rt->core));
+		silence_note_answer(&rt->requests->silence);
 }
 
 /* A claim that the nodes refuse has failed for good. A suspended session waits until all claims have ended. */

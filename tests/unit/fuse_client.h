@@ -1,6 +1,6 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
  * All are empty, except client_set_uid(), client_set_source(),
- * client_get_opts(), client_outage_ms() and client_session(). */
+ * client_get_opts() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
@@ -64,6 +64,11 @@ struct client_req *client_adopt_change(struct client *c, uint64_t number, client
 	(void)cb;
 	(void)ctx;
 	return NULL;
+}
+
+uint64_t client_change_number(const struct client_req *)
+{
+	return 0;
 }
 
 void client_watch_end(struct client_watch *w)
@@ -159,16 +164,18 @@ void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx)
 	(void)ctx;
 }
 
-void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx))
+bool client_may_have_effect(const struct client_req *)
 {
-	(void)r;
-	(void)extend;
+	return false;
 }
 
-uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms)
+void client_take_over(struct client_req *, uint64_t, void *)
 {
-	(void)c;
-	return waited_ms;
+}
+
+uint64_t client_outage_ms(const struct client *)
+{
+	return 0;
 }
 
 bool client_is_resuming(const struct client *c)

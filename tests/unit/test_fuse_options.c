@@ -314,13 +314,16 @@ START_TEST(test_a_remount_notices_each_option_that_has_an_effect)
 }
 END_TEST
 
-START_TEST(test_a_given_timeout_replaces_both_default_times)
+START_TEST(test_calls_wait_for_ever_unless_a_timeout_is_given)
 {
 	ck_assert_int_eq(parse_o(""), 0);
-	ck_assert(o.timeout_ms == 10000 && o.outage_ms == 45000 && !o.has_timeout && !o.hard);
+	ck_assert(options_waits_for_ever(&o));
+	options_free(&o);
+	ck_assert_int_eq(parse_o("timeout=3"), 0);
+	ck_assert(o.timeout_ms == 3000 && !options_waits_for_ever(&o));
 	options_free(&o);
 	ck_assert_int_eq(parse_o("timeout=3,hard"), 0);
-	ck_assert(o.timeout_ms == 3000 && o.outage_ms == 3000 && o.has_timeout && o.hard);
+	ck_assert(options_waits_for_ever(&o));
 }
 END_TEST
 
@@ -370,7 +373,7 @@ int main(void)
 	tcase_add_test(t, test_help_and_version_need_no_mountpoint);
 	tcase_add_test(t, test_each_row_may_change_or_has_a_field_of_its_own);
 	tcase_add_test(t, test_a_remount_notices_each_option_that_has_an_effect);
-	tcase_add_test(t, test_a_given_timeout_replaces_both_default_times);
+	tcase_add_test(t, test_calls_wait_for_ever_unless_a_timeout_is_given);
 	tcase_add_test(t, test_giving_the_default_of_the_help_changes_nothing);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);

@@ -8,6 +8,7 @@
 #include "../../src/model/lock_ranges.h"
 #include "../../fuse/core/locks/locks.h"
 #include "../../fuse/core/ops/ops.h"
+#include "../../fuse/core/requests/progress.h"
 #include "../../fuse/core/handover/records.h"
 #include "../../fuse/core/handover/resume.h"
 #include "../../fuse/core/handover/saved_core.h"
@@ -75,10 +76,10 @@ static void fill_tables(struct mount *m)
 {
 	const struct fs_attr dir = {.ino = 5, .mode = S_IFDIR | 0755, .mtime_ns = -1};
 
-	m->root_acl_len = 1;
+	m->top.acl_len = 1;
 	buf_printf(&m->last_error, "error");
 	buf_printf(&m->last_error_nameless, "nameless");
-	m->lookups[3] = (struct last_lookup){3, INO, 9, dir, true, false};
+	m->lookups[3] = (struct last_lookup){3, INO, 9, dir, true};
 	m->found[4] = (struct found_file){4, 1, INO, 9};
 	m->walks.at[0] = (struct past_walk_of_thread){5, 1, 2, 3, 4};
 	reading_note_lock(m, 6);
@@ -105,9 +106,9 @@ static void fill_mount(struct mount *m)
 	m->client->session.state = SESSION_OPEN;
 	m->client->session.id = SESSION;
 	lock_start_own_unlock(m, &unlock, 1000);
-	req_number(m->requests->sent, SESSION);
+	req_number(progress_of(m->requests)->sent, SESSION);
 	m->client->requests.silence =
-	        (struct silence){.has_answered = true, .restarted_ms = shell_ms};
+	        (struct silence){.has_answered = true};
 }
 
 static struct buf save_full_mount(void)
@@ -160,7 +161,7 @@ START_TEST(test_a_loaded_core_saves_the_same_state)
 	ck_assert_int_eq(saved_core_load(&m, state.data, state.len, &requests, NULL), 0);
 	resume_requests(&m, NULL, requests);
 	ck_assert_uint_eq(m.client->requests.n_changes, 1);
-	ck_assert_uint_eq(m.requests->sent->seq, 1);
+	ck_assert_uint_eq(progress_of(m.requests)->sent->seq, 1);
 	ck_assert_uint_eq(m.reading_bytes, strlen("kept"));
 	saved_core_write(&m, &again);
 	ck_assert_uint_eq(again.len, expected.len);

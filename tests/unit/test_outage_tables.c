@@ -10,15 +10,14 @@ START_TEST(test_an_outage_begins_with_the_first_request_that_gets_no_answer)
 {
 	struct silence s = {0};
 
-	ck_assert_uint_eq(silence_ms(&s, 5, 0), UINT64_MAX);
-	silence_note_answer(&s, 10);
-	ck_assert_uint_eq(silence_ms(&s, 90000, 0), 0);
+	ck_assert_uint_eq(silence_ms(&s, 5), UINT64_MAX);
+	silence_note_answer(&s);
+	ck_assert_uint_eq(silence_ms(&s, 90000), 0);
 	silence_note_request(&s, 100000);
 	silence_note_request(&s, 120000);
-	ck_assert_uint_eq(silence_ms(&s, 130000, 0), 30000);
-	silence_note_answer(&s, 140000);
-	/* A call from the last outage gets the whole time of the next one. */
-	ck_assert_uint_eq(silence_ms(&s, 141000, 41000), 1000);
+	ck_assert_uint_eq(silence_ms(&s, 130000), 30000);
+	silence_note_answer(&s);
+	ck_assert_uint_eq(silence_ms(&s, 141000), 0);
 }
 END_TEST
 
@@ -26,12 +25,12 @@ START_TEST(test_the_time_of_a_frozen_process_does_not_count)
 {
 	struct silence s = {0};
 
-	silence_note_answer(&s, 10);
+	silence_note_answer(&s);
 	silence_note_request(&s, 1000);
 	silence_note_turn(&s, 1000, 1100);
-	ck_assert_uint_eq(silence_ms(&s, 61000, 60000), 0);
+	ck_assert_uint_eq(silence_ms(&s, 61000), 0);
 	silence_note_turn(&s, 61000, 61100);
-	ck_assert_uint_eq(silence_ms(&s, 61050, 60050), 50);
+	ck_assert_uint_eq(silence_ms(&s, 61050), 50);
 }
 END_TEST
 

@@ -124,14 +124,14 @@ void going_back_begin(struct mount *m, uint64_t index)
 	/* The requests that the mount has started itself must fail too. The call above marks only inodes that the
 	 * kernel holds, and such a request may concern another inode. So mark the requests directly. */
 	for (struct request *r = m->requests; r != NULL; r = r->next)
-		r->is_lost = r->own;
+		if (r->own)
+			r->loss = LOSS_OF_STATE;
 	memset(m->lookups, 0, sizeof(m->lookups));
 	memset(m->found, 0, sizeof(m->found));
 	memset(&m->walks, 0, sizeof(m->walks));
 	removed_files_free(&m->in_use.files);
 	seen_files_clear(&m->seen);
-	stale_bases_clear(&m->stale_bases);
-	m->in_use.seen = m->writing.index = m->stuck_index = m->first_stale_index = 0;
+	m->in_use.seen = m->writing.index = m->first_stale_index = 0;
 	m->notify_counts.last_index = index;
 	m->lost.has_root = m->options->subdir != NULL || m->at != 0;
 	m->lost.has_names = true;

@@ -285,7 +285,7 @@ static bool is_cached_read(const struct request *r)
 {
 	const struct kernel_messages *all = &r->mount->messages;
 
-	return r->is_cached && r->unique == all->current &&
+	return r->source == SOURCE_CACHE && r->unique == all->current &&
 	       (all->opcode == FUSE_LOOKUP || all->opcode == FUSE_GETATTR);
 }
 

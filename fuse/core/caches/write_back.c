@@ -161,11 +161,11 @@ static void stored_pages_done(struct request *r, const struct fs_result *res)
 		        req, &a, EIO,
 		        "another host has written to the same page, and the mappings on this "
 		        "host are too large to merge the changes");
-	a.skips_cache = a.needs_leader = a.awaits_quorum = false;
+	a.skips_cache = false;
 	write_changes(req, a);
 }
 
-/* The read must show this mount's earlier write-backs, and waits through an outage as the write would. */
+/* The read must show this mount's earlier write-backs. */
 static void read_stored_pages(fuse_req_t req, struct request_args a)
 {
 	const uint64_t n_pages = (a.size + CLEAN_PAGE_BYTES - 1) / CLEAN_PAGE_BYTES;
@@ -173,7 +173,7 @@ static void read_stored_pages(fuse_req_t req, struct request_args a)
 	a.op = (struct fs_op){.kind = FS_OP_READ,
 	                      .ino = a.ino,
 	                      .range = {.offset = a.offset, .size = n_pages * CLEAN_PAGE_BYTES}};
-	a.skips_cache = a.needs_leader = a.awaits_quorum = true;
+	a.skips_cache = true;
 	a.done = stored_pages_done;
 	request_start(mount_of(req), req, &a);
 }

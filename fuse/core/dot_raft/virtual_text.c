@@ -3,7 +3,7 @@
 
 #include <time.h>
 #include "../locks/lost_locks.h"
-#include "../requests/outage.h"
+#include "../requests/waiting_calls.h"
 #include "../open_files/requester.h"
 #include "../../../src/wire/link/fault_text.h"
 #include "../../../src/base/log.h"
@@ -220,7 +220,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, uid_t rea
 	put_witness(s, b);
 	buf_printf(b, "reachable: %zu of %zu\n", reachable, shown);
 	put_client(&info, b);
-	outage_put_status(m, reader, b);
+	waiting_calls_put_status(m, reader, b);
 	lost_locks_put_status(m, reader, b);
 	put_cache(m, &info, s, b);
 	put_sent_requests(m, b);

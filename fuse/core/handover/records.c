@@ -21,8 +21,8 @@ static const struct field mount_list[] = {
         [5] = FIELD(in_use.seen),
         [6] = FIELD(in_use.is_pruned),
         [7] = FIELD(in_use.files.disks_full),
-        [8] = FIELD(root_known),
-        [9] = FIELD(root_acl_known),
+        [8] = FIELD(top.has_attr),
+        /* 9 is retired */
         [10] = FIELD(has_byte_locks),
         [11] = FIELD(locks_seq),
         [12] = FIELD(pages.all_revoked_ms),
@@ -39,7 +39,10 @@ static const struct field mount_list[] = {
         [23] = FIELD(kernel_inodes.n_losses),
         [24] = FIELD(lost.has_root),
         [25] = FIELD(n_lost_locks),
-        ATTR_FIELDS(root),
+        [26] = FIELD(top.space.bytes_total),
+        [27] = FIELD(top.space.bytes_free),
+        [28] = FIELD(top.space.inodes_used),
+        ATTR_FIELDS(top.attr),
 };
 #undef STRUCT
 
@@ -57,7 +60,7 @@ static const struct field bytes_list[] = {
 #define STRUCT last_lookup
 static const struct field lookup_list[] = {
         [1] = FIELD_INT(pid),    [2] = FIELD(ino),      [3] = FIELD(at_ms),
-        [4] = FIELD(is_removed), [5] = FIELD(is_stale), ATTR_FIELDS(attr),
+        [4] = FIELD(is_removed), /* 5 is retired */ ATTR_FIELDS(attr),
 };
 #undef STRUCT
 
@@ -154,7 +157,7 @@ static const struct field file_list[] = {
         COMMAND_REF_FIELDS(39, command.ref),
         [43] = FIELD(truncation.n_similar),
         [44] = FIELD_INT(deferred_errno),
-        [45] = FIELD(has_stale_name),
+        /* 45 is retired */
         [46] = FIELD(directory),
         [47] = FIELD(was_listed),
 };
@@ -184,7 +187,7 @@ static const struct field optimistic_lock_list[] = {
         [1] = FIELD(handle),       [2] = FIELD(lock.owner),     [3] = FIELD(lock.bytes),
         [4] = FIELD_INT(lock.pid), [5] = FIELD(lock.start),     [6] = FIELD(lock.end),
         [7] = FIELD(lock.version), [8] = FIELD(lock.size),      [9] = FIELD(lock.mtime_ns),
-        [10] = FIELD_STR(copy),    [11] = FIELD(lock.is_final),
+        [10] = FIELD_STR(copy),    /* 11 is retired */
 };
 #undef STRUCT
 

@@ -55,7 +55,7 @@ struct saved_bytes {
 	/* Only RECORD_CLIENT uses the rest. `commands` is the output of commands_save(), and `lost_lock_lines` has the
 	 * lines about lost locks in .raft/status. */
 	struct fs_str commands, lost_lock_lines;
-	/* The output of seen_files_save(), repeated_calls_save() and stale_bases_save(). It is never empty, except in
+	/* The output of seen_files_save() and repeated_calls_save(). It is never empty, except in
 	 * the state of a release before 1.3.0. */
 	struct fs_str seen;
 };

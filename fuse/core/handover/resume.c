@@ -9,7 +9,6 @@
 #include "messages.h"
 #include "../ops/ops.h"
 #include "../requests/request.h"
-#include "../requests/timeouts.h"
 #include "../../../src/base/fields.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/client/handover.h"
@@ -21,24 +20,24 @@ static const struct field request_list[] = {
         [2] = FIELD_DATA(op, op_len),
         [3] = FIELD(op_kind),
         [4] = FIELD(handle),
-        [5] = FIELD(r.uid),
+        [5] = FIELD(uid),
         [6] = FIELD(left_ms),
-        [7] = FIELD(r.interrupted),
+        [7] = FIELD(interrupted),
         [8] = FIELD(close_errno),
         [9] = FIELD(write_offset),
         [10] = FIELD(change),
-        [11] = FIELD(r.truncates),
-        [12] = FIELD(r.needs_truncation),
-        [13] = FIELD(r.has_token),
-        [14] = FIELD(r.token_of_bytes),
-        [15] = FIELD(r.token_owner),
-        [16] = FIELD(r.unlocked_at),
-        [17] = FIELD(r.token_lender),
-        [18] = FIELD(r.extends_command),
-        COMMAND_REF_FIELDS(19, r.command),
+        [11] = FIELD(truncates),
+        [12] = FIELD(needs_truncation),
+        [13] = FIELD(has_token),
+        [14] = FIELD(token.is_of_bytes),
+        [15] = FIELD(token.owner),
+        [16] = FIELD(unlocked_at),
+        [17] = FIELD(token.lender),
+        [18] = FIELD(extends_command),
+        COMMAND_REF_FIELDS(19, command),
         [23] = FIELD(waited_ms),
-        [24] = FIELD(r.needs_name),
-        [25] = FIELD(r.is_repetition),
+        [24] = FIELD(needs_name),
+        [25] = FIELD(is_repetition),
 };
 #undef STRUCT
 
@@ -48,14 +47,14 @@ static const struct fields request_fields = FIELDS(request_list, struct saved_re
 
 static bool has_sent_change(const struct request *r)
 {
-	return r->is_change && r->sent != NULL;
+	return r->is_change && r->waits_for == WAIT_NONE;
 }
 
 /* Whether `r` must be passed to the new process in a handover. All requests from the kernel must. A request that the
  * mount started itself is passed on in two cases:
  *   - It is a change, other than a LOCK or a truncation that was not sent yet.
  *   - It is a barrier, which only waits for other requests. When it completes, a closed file is freed.
- * The new process starts reads, upgrades of locks and unsent truncations again when it needs them. */
+ * The new process starts reads, locks of directories and unsent truncations again when it needs them. */
 static bool must_move(const struct request *r)
 {
 	if (r->own && r->args.op.kind == FS_OP_LOCK)
@@ -63,23 +62,6 @@ static bool must_move(const struct request *r)
 	if (!r->own || has_sent_change(r) || request_is_barrier(r))
 		return true;
 	return r->is_change && r->args.kind != REQUEST_TRUNCATION;
-}
-
-static struct saved_request describe_request(const struct request *r)
-{
-	const uint64_t now = mount_now_ms(r->mount);
-	const struct fs_op *op = &r->args.op;
-
-	return (struct saved_request){
-	        .r = *r,
-	        .op_kind = op->kind,
-	        .handle = r->own && r->args.file != NULL ? r->args.file->handle : 0,
-	        .left_ms = timeouts_left_ms(r, now),
-	        .waited_ms = now - r->began_ms,
-	        .close_errno = (uint32_t)r->args.close_errno,
-	        .write_offset = op->kind == FS_OP_WRITE ? op->write.offset : 0,
-	        .change = has_sent_change(r) ? client_change_number(r->sent) : 0,
-	};
 }
 
 static void save_with_message(struct buf *out, struct saved_request s,
@@ -94,7 +76,7 @@ static void save_with_message(struct buf *out, struct saved_request s,
 static void save_own_request(struct buf *out, const struct request *r)
 {
 	const struct fields op_fields = fs_op_fields(r->args.op.kind);
-	struct saved_request s = describe_request(r);
+	struct saved_request s = request_describe(r);
 	struct buf op = {0};
 
 	fields_put(&op, &op_fields, &r->args.op);
@@ -114,7 +96,7 @@ static void save_requests(const struct mount *m, bool with_sent_change, struct b
 		if (r->own)
 			save_own_request(out, r);
 		else
-			save_with_message(out, describe_request(r), messages_find(m, r->unique));
+			save_with_message(out, request_describe(r), messages_find(m, r->unique));
 	}
 }
 
@@ -204,14 +186,14 @@ static void repeat_message(struct mount *m, struct fuse_session *session,
 
 	(void)messages_process(m, session, head, s->message_len);
 	m->resumed = NULL;
-	if (s->r.interrupted)
+	if (s->interrupted)
 		repeat_interrupt(m, session, head->unique);
 	free(head);
 }
 
 static void repeat_own_request(struct mount *m, const struct saved_request *s)
 {
-	struct request_args a = {.file = file_find(m, s->handle), .uid = s->r.uid};
+	struct request_args a = {.file = file_find(m, s->handle), .uid = s->uid};
 
 	rfs_check(get_own_op(s, &a.op)); /* resume_check() has already decoded the operation */
 	if (a.op.kind == FS_OP_SETATTR) {
@@ -219,9 +201,9 @@ static void repeat_own_request(struct mount *m, const struct saved_request *s)
 		a.ino = a.op.ino;
 	}
 	if (a.op.kind == FS_OP_UNLOCK)
-		lock_start_own_unlock(m, &a.op, s->r.uid);
+		lock_start_own_unlock(m, &a.op, s->uid);
 	else if (a.op.kind == FS_OP_REMOVE_OWNED)
-		file_remove_owned(m, a.op.ino, s->r.uid);
+		file_remove_owned(m, a.op.ino, s->uid);
 	else if (a.op.kind != FS_OP_NONE)
 		request_start(m, NULL, &a);
 	else if (a.file != NULL)

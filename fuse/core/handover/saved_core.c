@@ -115,7 +115,7 @@ void saved_core_write(const struct mount *m, struct buf *out)
 
 	rfs_check(m->messages.current == 0 && m->resumed == NULL);
 	put_record(out, RECORD_MOUNT, m);
-	put_bytes(out, RECORD_ROOT_ACL, m->root_acl, m->root_acl_len);
+	put_bytes(out, RECORD_ROOT_ACL, m->top.acl, m->top.acl_len);
 	put_bytes(out, RECORD_LAST_ERROR, m->last_error.data, m->last_error.len);
 	put_bytes(out, RECORD_LAST_ERROR_NAMELESS, m->last_error_nameless.data,
 	          m->last_error_nameless.len);
@@ -135,7 +135,6 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	commands_save(m, &commands);
 	seen_files_save(&m->seen, &seen);
 	repeated_calls_save(&m->repeated_calls, &seen);
-	stale_bases_save(&m->stale_bases, &seen);
 	put_record(out, RECORD_CLIENT,
 	           &(struct saved_bytes){
 	                   part.data, (uint32_t)part.len,
@@ -176,10 +175,10 @@ union record {
 
 static bool load_root_acl(struct mount *m, const struct saved_bytes *s)
 {
-	if (s->len == 0 || s->len > sizeof(m->root_acl))
+	if (s->len == 0 || s->len > sizeof(m->top.acl))
 		return false;
-	memcpy(m->root_acl, s->p, s->len);
-	m->root_acl_len = s->len;
+	memcpy(m->top.acl, s->p, s->len);
+	m->top.acl_len = s->len;
 	return true;
 }
 
@@ -293,7 +292,6 @@ static void load_seen(struct mount *m, struct fs_str saved)
 
 	seen_files_load(&m->seen, &in);
 	repeated_calls_load(&m->repeated_calls, &in, mount_now_ms(m));
-	stale_bases_load(&m->stale_bases, &in);
 }
 
 static bool load_record(struct loader *l, enum record_kind kind, const union record *r)
@@ -385,6 +383,9 @@ int saved_core_load(struct mount *m, const void *state, size_t n, struct reader 
 		                   "the saved state is invalid at a record of kind %u", kind);
 	if (!resume_check(m, l.requests))
 		return rfs_err_set(err, RFS_ECORRUPT, "the saved state has an invalid request");
+	/* The kernel may have checked a waiting call against a remembered mode. */
+	if (reader_left(&l.requests) > 0 && m->options->check_permission && !mount_reads_available(m))
+		m->top.state = TOP_UNCHECKED;
 	*requests = l.requests;
 	return client_load(m->client, l.client.p, reader_left(&l.client), err);
 }

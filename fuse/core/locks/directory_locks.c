@@ -254,7 +254,6 @@ static enum directory_verdict judge_conflict(struct request *r, struct open_dire
 {
 	const struct mount *m = r->mount;
 
-	r->deadline_ms = max_u64(r->deadline_ms, d->wait_end_ms + m->options->timeout_ms);
 	if (mount_now_ms(m) < d->wait_end_ms)
 		return DIRECTORY_WAIT;
 	if (has_called_flock(r, d))
@@ -273,7 +272,8 @@ static bool may_wait_for_cluster(const struct request *r, const struct open_dire
 	return !m->stale && mount_now_ms(m) < d->wait_end_ms;
 }
 
-static enum directory_verdict judge_mirror(struct request *r, struct open_directory *d)
+static enum directory_verdict judge_mirror(struct request *r, struct open_directory *d,
+                                           uint64_t *deadline_ms)
 {
 	const struct held_lock *l;
 
@@ -285,7 +285,11 @@ static enum directory_verdict judge_mirror(struct request *r, struct open_direct
 		if (may_wait_for_cluster(r, d) && depends_on_lock(r, d))
 			return DIRECTORY_WAIT;
 		break;
-	case MIRROR_QUEUED: return depends_on_lock(r, d) ? judge_conflict(r, d) : DIRECTORY_GO;
+	case MIRROR_QUEUED:
+		if (!depends_on_lock(r, d))
+			break;
+		*deadline_ms = max_u64(*deadline_ms, d->wait_end_ms + r->mount->options->timeout_ms);
+		return judge_conflict(r, d);
 	case MIRROR_GRANTED:
 		l = r->is_change ? directory_locks_find_granted(r->mount, d) : NULL;
 		if (l != NULL && (l->lost || l->is_broken) && depends_on_lock(r, d))
@@ -314,7 +318,7 @@ static uint64_t directory_of(const struct request *r)
 	return n != NULL ? n->parent : 0;
 }
 
-enum directory_verdict directory_locks_judge(struct request *r)
+enum directory_verdict directory_locks_judge(struct request *r, uint64_t *deadline_ms)
 {
 	struct open_directories *all = &r->mount->directories;
 	struct open_directory *d;
@@ -325,7 +329,7 @@ enum directory_verdict directory_locks_judge(struct request *r)
 	if (r->args.op.kind == FS_OP_RENAME && r->args.op.entry.new_parent != r->parent)
 		mirror_if_locked(r, r->args.op.entry.new_parent);
 	DL_FOREACH (all->mirrored, d) {
-		const enum directory_verdict verdict = judge_mirror(r, d);
+		const enum directory_verdict verdict = judge_mirror(r, d, deadline_ms);
 
 		if (verdict != DIRECTORY_GO)
 			return verdict;

@@ -22,8 +22,8 @@ enum directory_verdict {
 	DIRECTORY_LOST,  /* fail, because this mount has lost the lock */
 };
 
-/* Decide about a request that is about to be sent. This may begin a mirror, and extend the request's deadline. */
-enum directory_verdict directory_locks_judge(struct request *r);
+/* Decide about a request that is about to be sent. This may begin a mirror, and extend *deadline_ms. */
+enum directory_verdict directory_locks_judge(struct request *r, uint64_t *deadline_ms);
 
 /* Returns the lock that the cluster has granted for `d`, or NULL. */
 struct held_lock *directory_locks_find_granted(struct mount *m, const struct open_directory *d);

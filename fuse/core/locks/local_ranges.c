@@ -35,7 +35,7 @@ bool local_ranges_hide(const struct request *r, const struct fs_result *res)
 
 	if ((kind != FS_OP_READ && kind != FS_OP_SEEK) || !res->has_attr || r->inode == NULL)
 		return false;
-	is_in_doubt = r->is_stale && client_doubts_ranges(r->mount->client, res->attr.ino);
+	is_in_doubt = request_is_stale(r) && client_doubts_ranges(r->mount->client, res->attr.ino);
 	for (l = r->inode->locks; l != NULL; l = l->next)
 		has_unclaimed |= l->is_unclaimed;
 	if (!is_in_doubt && !has_unclaimed) /* finding the caller's lock may need /proc */

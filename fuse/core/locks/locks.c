@@ -122,7 +122,7 @@ bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op)
 void locks_note_token_result(const struct request *r, const struct fs_result *res)
 {
 	struct held_lock *l =
-	        r->has_token ? held_lock_find(r->inode, r->token_owner, r->token_of_bytes) : NULL;
+	        r->token.use == TOKEN_CARRIED ? held_lock_find(r->inode, r->token.owner, r->token.is_of_bytes) : NULL;
 
 	if (l != NULL && res->err == -ESTALE)
 		lost_locks_note_break(r->mount, l);
@@ -292,9 +292,9 @@ static const struct held_lock *find_lock_of_truncation(const struct file *f,
  * mount no longer has it, the result is `closed`, which counts as lost. */
 static const struct held_lock *find_lock_of_last_attempt(const struct request *r, struct held_lock *closed)
 {
-	const struct held_lock *l = held_lock_find(r->inode, r->token_owner, r->token_of_bytes);
+	const struct held_lock *l = held_lock_find(r->inode, r->token.owner, r->token.is_of_bytes);
 
-	rfs_check(r->had_token && closed != NULL);
+	rfs_check(r->token.use != TOKEN_NEVER && closed != NULL);
 	*closed = (struct held_lock){.lost = true};
 	return l != NULL ? l : closed;
 }
@@ -307,7 +307,7 @@ static const struct held_lock *find_lock_of_request(const struct request *r,
 	const struct file *f = r->args.file;
 	const struct held_lock *l = f != NULL ? find_lock_of_change(f, r->args.lock_owner) : NULL;
 
-	if (is_truncation && f == NULL && r->had_token)
+	if (is_truncation && f == NULL && r->token.use != TOKEN_NEVER)
 		return find_lock_of_last_attempt(r, closed);
 	if (l != NULL || (r->own && (f == NULL || !is_truncation)))
 		return l;
@@ -328,7 +328,7 @@ static bool is_token_ending(const struct inode *i, const struct held_lock *l)
 
 		if (op_has_owner(op, l->owner, l->bytes) &&
 		    (op->kind == FS_OP_UNLOCK || !l->bytes) &&
-		    r->waits_in != &i->truncation_waiters)
+		    r->waits_for != WAIT_TRUNCATION)
 			return true;
 	}
 	return false;
@@ -362,7 +362,7 @@ static const struct held_lock *choose_lock_of_truncation(struct request *r,
 	if (l == NULL ||
 	    (own != NULL && !l->lost && (!has_usable_token(r->inode, l) || l->token >= own->token)))
 		return own;
-	r->token_lender = change->unique;
+	r->token.lender = change->unique;
 	return l;
 }
 
@@ -372,8 +372,9 @@ int locks_add_token(struct request *r, struct fs_op *op)
 	const struct held_lock *l;
 	struct held_lock closed;
 
-	r->has_token = false; /* the request may have been prepared before */
-	r->token_lender = 0;
+	if (r->token.use == TOKEN_CARRIED) /* the request has been prepared before */
+		r->token.use = TOKEN_EARLIER;
+	r->token.lender = 0;
 	if (r->args.kind == REQUEST_TRUNCATION && f != NULL && f->truncation.lock_is_lost)
 		return -ESTALE;
 	if (r->inode == NULL || !r->is_change || r->args.ino == 0)
@@ -392,9 +393,9 @@ int locks_add_token(struct request *r, struct fs_op *op)
 		return 0;
 	}
 	op->lock_token = l->token;
-	r->has_token = r->had_token = true;
-	r->token_of_bytes = l->bytes;
-	r->token_owner = l->owner;
+	r->token.use = TOKEN_CARRIED;
+	r->token.is_of_bytes = l->bytes;
+	r->token.owner = l->owner;
 	return 0;
 }
 
@@ -410,24 +411,30 @@ static bool is_being_converted(const struct inode *i, const struct held_lock *l)
 	return r != NULL && !l->bytes;
 }
 
+static bool relies_on_lock(const struct request *r, const struct inode *i, const struct held_lock *l,
+                           bool is_held)
+{
+	const struct fs_op *op = &r->args.op;
+
+	if (op->kind == FS_OP_LOCK)
+		return is_held && r->inode == i && op_has_owner(op, l->owner, l->bytes);
+	if (r->token.use != TOKEN_NEVER && r->inode == i)
+		return r->token.owner == l->owner && r->token.is_of_bytes == l->bytes;
+	return is_held && r->is_change && op->kind != FS_OP_UNLOCK && r->caller != 0 &&
+	       descends_from_holder(r->mount, r->caller, l);
+}
+
 /* A call that has waited must not do what its program meant to do under `l`, not even to another file. A new holder may
- * have worked there meanwhile. */
+ * have worked there meanwhile. Most such calls have waited at a step of their path, and have yet to send their change. */
 static void mark_waiting_requests(struct mount *m, const struct inode *i, const struct held_lock *l, bool is_held)
 {
-	for (struct request *r = m->outage_waiters; r != NULL; r = r->wait_next) {
-		const struct fs_op *op = &r->args.op;
+	const uint64_t now = mount_now_ms(m), last_wait_ms = m->repeated_calls.last_wait_ms;
 
-		if (is_held && (r->parent != 0 || r->begins_change))
-			m->queued_calls_end_ms = mount_now_ms(m) + QUEUED_CALLS_MS;
-		if (r->begins_change) /* the kernel may ignore its failure */
-			continue;
-		if (op->kind == FS_OP_LOCK)
-			r->has_lost_lock |= is_held && r->inode == i && op_has_owner(op, l->owner, l->bytes);
-		else if (r->had_token && r->inode == i)
-			r->has_lost_lock |= r->token_owner == l->owner && r->token_of_bytes == l->bytes;
-		else if (op->kind != FS_OP_UNLOCK && r->args.lock.restart == NULL && r->caller != 0)
-			r->has_lost_lock |= is_held && descends_from_holder(m, r->caller, l);
-	}
+	if (is_held && last_wait_ms != 0 && now < last_wait_ms + QUEUED_CALLS_MS)
+		m->queued_calls_end_ms = now + QUEUED_CALLS_MS;
+	for (struct request *r = m->session_waiters; r != NULL; r = r->wait_next)
+		if (relies_on_lock(r, i, l, is_held))
+			r->loss = LOSS_OF_LOCK;
 }
 
 /* Returns false if the program does not believe that it holds `l`. */
@@ -550,7 +557,7 @@ static bool is_token_in_use(const struct inode *i, uint64_t owner, bool bytes)
 
 	DL_FOREACH2(i->changes, r, list_next)
 	{
-		if (r->has_token && r->token_owner == owner && r->token_of_bytes == bytes)
+		if (r->token.use == TOKEN_CARRIED && r->token.owner == owner && r->token.is_of_bytes == bytes)
 			return true;
 	}
 	return false;

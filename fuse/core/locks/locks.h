@@ -56,7 +56,7 @@ bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op);
 /* `r` has ended. If it was a change with the token of a lock, `res` may show that this lock is held, or that it is lost. */
 void locks_note_token_result(const struct request *r, const struct fs_result *res);
 
-/* The client's session has expired. Mark all locks as lost, except those with `has_survived`. Set `has_lost_lock` in the
+/* The client's session has expired. Mark all locks as lost, except those with `has_survived`. Set LOSS_OF_LOCK in the
  * requests that wait for the end of the outage, and whose callers may rely on such a lock. */
 void locks_lose_all(struct mount *m);
 
@@ -66,8 +66,8 @@ void held_lock_lose(struct mount *m, struct held_lock *l);
 /* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. Takes `l`. */
 void held_lock_give_up(const struct mount *m, struct held_lock *l);
 
-/* Whether `tid` or one of its ancestors has just lost a lock, while a change of a directory was waiting. The kernel may
- * have queued the thread's call behind that change, so the call counts as one that has waited. */
+/* Whether `tid` or one of its ancestors has just lost a lock, while calls were waiting. The thread's call may have
+ * waited at its path, or in the kernel behind another call, so it counts as one that has waited. */
 bool locks_may_have_queued_under_lost_lock(const struct mount *m, pid_t tid);
 /* The lock that the caller of the read `r` holds on the file that it reads, or NULL. */
 const struct held_lock *locks_find_of_reader(const struct request *r);

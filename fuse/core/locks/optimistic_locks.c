@@ -182,33 +182,6 @@ bool optimistic_is_holder(const struct request *r)
 	       find_holding(r, r->inode).lock != NULL;
 }
 
-/* ---- becoming a real lock ---- */
-
-const struct optimistic_lock *optimistic_find_upgradable(const struct inode *i)
-{
-	const struct optimistic_lock *l = i->optimistic_locks;
-
-	while (l != NULL && (l->is_final || l->file->lacks_write))
-		l = l->next;
-	return l;
-}
-
-void optimistic_make_final(struct inode *i, const struct fs_op *op)
-{
-	for (struct optimistic_lock *l = i->optimistic_locks; l != NULL; l = l->next)
-		l->is_final |= has_owner_of(l, op);
-}
-
-bool optimistic_awaits_upgrade(const struct request *r)
-{
-	if (r->inode == NULL ||
-	    (!r->inode->is_upgrading && optimistic_find_upgradable(r->inode) == NULL))
-		return false;
-	if (request_is_barrier(r))
-		return r->args.lock.restart != NULL;
-	return r->is_change && r->args.ino != 0 && optimistic_is_holder(r);
-}
-
 /* ---- showing the locked version to reads ---- */
 
 static bool has_lock_of_other_version(const struct inode *i, uint64_t version)

@@ -10,8 +10,7 @@
  *   - It uses the open file through which the lock was taken.
  *   - It comes from the process that took the lock or opened that file, or from a descendant.
  *
- * The holder cannot change the file, until the mount has turned the lock into a real one (lock_upgrades.h). These
- * functions send no requests. */
+ * The holder cannot change the file. These functions send no requests. */
 #ifndef RFS_FUSE_OPTIMISTIC_LOCKS_H
 #define RFS_FUSE_OPTIMISTIC_LOCKS_H
 
@@ -29,7 +28,6 @@ struct optimistic_lock {
 	uint64_t start, end; /* the locked range of bytes, excluding `end` */
 	uint64_t version, size;
 	int64_t mtime_ns;
-	bool is_final; /* The lock cannot become a real one, for example because the file has changed. */
 	/* The contents of the locked version, or empty if they are not kept. */
 	struct buf copy;
 	struct optimistic_lock *prev, *next; /* in inode->optimistic_locks, the newest first */
@@ -54,13 +52,6 @@ void optimistic_end_file(struct mount *m, const struct file *f);
 
 /* Whether the caller of `r` holds an optimistic lock on r->inode. */
 bool optimistic_is_holder(const struct request *r);
-
-/* Returns an optimistic lock of `i` that may still become a real one, or NULL. */
-const struct optimistic_lock *optimistic_find_upgradable(const struct inode *i);
-/* The optimistic locks that op->lock_owner holds on `i` cannot become real ones. */
-void optimistic_make_final(struct inode *i, const struct fs_op *op);
-/* Whether `r` must wait until the mount has tried to upgrade the optimistic locks of its inode. */
-bool optimistic_awaits_upgrade(const struct request *r);
 
 /* If the caller of `r` holds a lock and `res` has another version of the file, replace `res` by the
  * locked version. `res` then borrows from the lock. Returns false if the mount cannot show that version. */

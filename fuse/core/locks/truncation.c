@@ -82,13 +82,13 @@ bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **sen
 	if (!can_carry(r, op))
 		drop_if_overtaken(f);
 	if (i->truncation != NULL) {
-		r->needs_truncation = is_pending(f);
+		r->truncates = is_pending(f) ? TRUNCATES_BEFORE : TRUNCATES_NOTHING;
 		return changes || find_pending_before(r, op) != NULL;
 	}
 	if (r->args.kind == REQUEST_TRUNCATION ||
 	    (f != NULL && f->truncation.state != TRUNCATION_NONE && can_carry(r, op))) {
 		op->flags |= r->args.kind == REQUEST_TRUNCATION ? 0 : FS_F_TRUNC;
-		r->truncates = r->needs_truncation = true;
+		r->truncates = TRUNCATES_ITSELF;
 		i->truncation = r;
 		return false;
 	}
@@ -97,7 +97,7 @@ bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **sen
 	*send_first = find_pending_before(r, op);
 	if (changes && f != NULL && f->truncation.state == TRUNCATION_FAILED)
 		*send_first = f;
-	r->needs_truncation = f != NULL && *send_first == f;
+	r->truncates = f != NULL && *send_first == f ? TRUNCATES_BEFORE : TRUNCATES_NOTHING;
 	return *send_first != NULL;
 }
 
@@ -165,7 +165,7 @@ static bool is_awaited_by_unlock(const struct request *r)
  * its lock is lost, or is about to be released. */
 static bool has_failed_for_good(const struct request *r, int code)
 {
-	if (code == -ESTALE && r->token_lender != 0)
+	if (code == -ESTALE && r->token.lender != 0)
 		return false;
 	if (code == 0 || code == -ESTALE || r->args.kind != REQUEST_TRUNCATION)
 		return code != 0;
@@ -190,12 +190,12 @@ void truncation_note_end(const struct request *r, const struct fs_result *res)
 	if (f != NULL && r->args.kind == REQUEST_TRUNCATION && has_failed_for_good(r, res->err) &&
 	    is_awaited_by_unlock(r))
 		f->deferred_errno = reply_errno_ino(res->err, true);
-	if (r->truncates && res->err == 0)
+	if (r->truncates == TRUNCATES_ITSELF && res->err == 0)
 		note_applied(r->inode, f, res);
 	else if (res->err == 0 && (r->args.op.attr.valid & (FS_SET_MTIME | FS_SET_MTIME_NOW)) != 0)
 		note_mtime_set(r->inode, res->attr.mtime_ns);
 	else if (f != NULL && has_failed_for_good(r, res->err) &&
-	         (r->needs_truncation || fs_op_changes_contents(&r->args.op)))
+	         (r->truncates != TRUNCATES_NOTHING || fs_op_changes_contents(&r->args.op)))
 		truncation_fail(f);
 }
 

@@ -50,7 +50,6 @@ struct file {
 	pid_t pid;           /* the thread that opened it */
 	uid_t uid;           /* the opening user; may be REQUESTER_UNKNOWN if read-only */
 	bool lacks_write;    /* at the latest check, the mount had no right to lock the file */
-	bool has_stale_name; /* it was opened without a quorum, so it may have been replaced before */
 	int deferred_errno;  /* of a change that no call could report: fsync(2) and close(2) fail with it */
 	/* How its writes without O_APPEND have extended the file; see is_append(). */
 	enum { EXTENDS_UNKNOWN, EXTENDS_AT_OFFSETS, EXTENDS_BY_APPENDING } extends;

@@ -14,17 +14,6 @@
 /* The kernel does not report LOCK_UN, so the mount asks /proc this often. */
 #define TICK_MS 100u
 
-/* Each request is resumed only once, because one that must wait again is appended to the queue. */
-static void resume_waiters(struct mount *m)
-{
-	struct request *r;
-	unsigned n;
-
-	DL_COUNT2(m->directories.waiters, r, n, wait_next);
-	while (n-- > 0 && (r = m->directories.waiters) != NULL && !m->closing)
-		request_resume(r);
-}
-
 static struct fs_op op_of(enum fs_op_kind kind, const struct open_directory *d)
 {
 	return (struct fs_op){.kind = kind, .ino = d->ino, .lock_owner = DIRECTORY_LOCK_OWNER};
@@ -77,7 +66,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 	} else {
 		open_directories_set_mirror(&m->directories, d, MIRROR_UNAVAILABLE);
 	}
-	resume_waiters(m);
+	requests_resume_queue(m, &m->directories.waiters);
 }
 
 static void send_lock(struct mount *m, struct open_directory *d, enum mirror_state mirror)
@@ -170,7 +159,7 @@ void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	d = open_directories_find(&m->directories, ino);
 	if (d != NULL)
 		directory_locks_mirror_next_holder(m, d);
-	resume_waiters(m);
+	requests_resume_queue(m, &m->directories.waiters);
 }
 
 /* ---- the timer ---- */
@@ -197,7 +186,7 @@ void directory_mirrors_on_timer(struct mount *m)
 
 	DL_FOREACH_SAFE (m->directories.mirrored, d, next)
 		check_mirror(m, d);
-	resume_waiters(m);
+	requests_resume_queue(m, &m->directories.waiters);
 	if (m->directories.mirrored != NULL && !m->timer_is_set[MOUNT_TIMER_DIRECTORIES])
 		mount_set_timer(m, MOUNT_TIMER_DIRECTORIES, TICK_MS);
 }

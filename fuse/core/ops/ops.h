@@ -75,7 +75,7 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name);
 
 /* ---- what the operations share ---- */
 
-/* ops_xattr.c: request and store the root's access control list; see ops_meta.c. */
+/* ops_xattr.c: request and store the root's access control list; see top_directory.h. */
 void ops_learn_root_acl(struct mount *m);
 
 /* ops_data.c: start the requests that `f` still needs (truncate, remove, unlock), and free `f`. */

@@ -13,9 +13,6 @@
 #include "../open_files/in_use.h"
 #include "../locks/locks.h"
 #include "../locks/optimistic_locks.h"
-#include "../requests/detours.h"
-#include "../requests/outage.h"
-#include "../requests/stale_paths.h"
 #include "../open_files/owned.h"
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
@@ -53,10 +50,6 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	f->uid = opens_for_change(flags) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
 	if (opens_for_change(flags))
 		commands_note_open(m, f);
-	f->has_stale_name = m->stale;
-	/* The file may have been replaced long ago. That does not matter to a program that only appends. */
-	if (opens_for_change(flags) && (flags & O_APPEND) == 0 && m->stale)
-		stale_bases_add(&m->stale_bases, view_cluster_ino(&m->view, attr->ino), stale_base_version_of(attr));
 	writing_note_open(m, f);
 	file_fill_reply(m, f, NULL, &reply);
 	if (send_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
@@ -68,106 +61,17 @@ static bool lacks_right(const struct fs_attr *attr, int flags)
 	return opens_for_change(flags) && ops_lacks_level(attr, ACCESS_WRITE);
 }
 
-/* See check_name(). */
-static void repeat_open(struct request *r)
-{
-	if (r->args.awaits_quorum && r->caller > 0)
-		repeated_calls_add(&r->mount->repeated_calls, r->caller, mount_now_ms(r->mount));
-	else if (r->args.needs_leader)
-		r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] =
-		        (struct found_file){.pid = r->caller, .at_ms = mount_now_ms(r->mount)};
-	request_reply_code(r, ESTALE);
-}
-
 static void open_checked_done(struct request *r, const struct fs_result *res)
 {
 	if (!in_use_may_open(r->mount, r->caller, &res->attr) ||
-	    (!r->is_stale && owned_is_removing(r->mount, r->args.ino))) {
-		repeat_open(r);
+	    (!request_is_stale(r) && owned_is_removing(r->mount, r->args.ino))) {
+		request_reply_code(r, ESTALE);
 	} else if (lacks_right(&res->attr, r->args.open_flags)) {
 		failures_note_refusal(r, "open", ACCESS_WRITE);
 		request_reply_code(r, EACCES);
-	} else if ((r->args.open_flags & O_TRUNC) != 0 && detours_refuse_truncation(r, &res->attr)) {
-		request_reply_code(r, ESTALE);
 	} else {
 		reply_with_handle(r->mount, request_take(r), &res->attr, r->args.open_flags);
 	}
-}
-
-static void name_checked_done(struct request *r, const struct fs_result *res)
-{
-	if (res->err == 0 && without_alias(res->attr.ino) == without_alias(r->args.ino)) {
-		open_checked_done(r, res);
-	} else if (res->err == 0 || res->err == -ENOENT || res->err == -ESTALE) {
-		repeat_open(r);
-	} else {
-		request_reply_code(r, reply_errno(res->err, true));
-	}
-}
-
-/* Whether the kernel repeats the thread's open(2) after repeat_open(). True only once, and again if a handover
- * restarts that request. */
-static bool take_repeated_open(struct mount *m, pid_t tid)
-{
-	struct found_file *found = &m->found[(unsigned)tid % MOUNT_FOUND_FILES];
-
-	if (repeated_calls_take(&m->repeated_calls, tid) || (m->resumed != NULL && m->resumed->r.is_repetition))
-		return true;
-	if (found->pid != tid || found->name != 0)
-		return false;
-	found->pid = 0;
-	return mount_now_ms(m) - found->at_ms < REPEATED_OPEN_MS;
-}
-
-static void quorum_awaited_done(struct request *r, const struct fs_result *res)
-{
-	if (res->err != 0)
-		request_reply_code(r, reply_errno_ino(res->err, true));
-	else if (request_is_barrier(r))
-		repeat_open(r);
-	else
-		open_checked_done(r, res);
-}
-
-/* Without a quorum, a path may lead to a file that has lost this name. So an open(2) for writing waits, and the kernel
- * then looks the whole path up again. O_RDWR must allow reading at once, so there only the first write waits. Without
- * the lookup `l`, the call is not repeated. Returns false if there is nothing to wait for. */
-static bool await_quorum(struct mount *m, fuse_req_t req, struct request_args a, const struct last_lookup *l)
-{
-	const bool may_only_read = (a.open_flags & (O_ACCMODE | O_TRUNC)) == O_RDWR;
-
-	if (!opens_for_change(a.open_flags) || !(m->stale || (l != NULL && l->is_stale)) || may_only_read)
-		return false;
-	if (l != NULL)
-		a.op = (struct fs_op){.kind = FS_OP_NONE};
-	a.awaits_quorum = a.handles_errors = true;
-	a.done = quorum_awaited_done;
-	request_start(m, req, &a);
-	return true;
-}
-
-/* With read=local, the file may have lost its name before open(2) began. So ask the leader. After ESTALE,
- * the kernel repeats the call only once, and its lookups are then new enough. Without a leader, nothing
- * can be written, but O_RDWR must still allow reading. Returns false if there is nothing to ask. */
-static bool check_name(struct mount *m, fuse_req_t req, struct request_args a, bool is_by_name)
-{
-	const struct known_name *n;
-	struct client_info info;
-
-	if (m->options->read != READ_LOCAL || !opens_for_change(a.open_flags))
-		return false;
-	client_get_info(m->client, &info);
-	if (!info.connected && (a.open_flags & (O_ACCMODE | O_TRUNC | O_APPEND)) == O_RDWR)
-		return false;
-	a.skips_cache = a.needs_leader = true;
-	if (is_by_name && (n = inode_latest_name(&m->inodes, a.ino)) != NULL) {
-		a.op = (struct fs_op){.kind = FS_OP_LOOKUP,
-		                      .entry = {n->parent, fs_str_of(n->name)}};
-		a.done = name_checked_done;
-		a.handles_errors = true;
-	}
-	request_start(m, req, &a);
-	return true;
 }
 
 /* A truncation needs the attributes at the time of open(2). */
@@ -175,8 +79,7 @@ static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
 {
 	const struct inode *i = inode_find(&m->inodes, l->ino);
 
-	return (i == NULL || i->files == NULL) && entries_lookup_is_current(m, l) &&
-	       m->stale_bases.by_ino == NULL;
+	return (i == NULL || i->files == NULL) && entries_lookup_is_current(m, l);
 }
 
 /* Whether the thread's lookup has all that open(2) must know. */
@@ -198,13 +101,6 @@ static void open_past_file(struct mount *m, fuse_req_t req, struct request_args 
 		request_start(m, req, &a);
 }
 
-static bool refuses_changes(const struct mount *m, pid_t tid)
-{
-	return m->stale ? outage_time_left_ms(m, tid) == 0
-	                : repeated_calls_find(&m->repeated_calls, tid) != NULL &&
-	                          locks_may_have_queued_under_lost_lock(m, tid);
-}
-
 static void refuse_open(fuse_req_t req, uint64_t ino)
 {
 	failures_note_refused_open(req, ino);
@@ -213,14 +109,8 @@ static void refuse_open(fuse_req_t req, uint64_t ino)
 
 static void open_file(struct mount *m, fuse_req_t req, struct request_args a)
 {
-	const pid_t tid = fuse_req_ctx(req)->pid;
-	const struct last_lookup *l = entries_last_lookup(m, tid, a.ino);
+	const struct last_lookup *l = entries_last_lookup(m, fuse_req_ctx(req)->pid, a.ino);
 
-	a.is_repeated_open = take_repeated_open(m, tid);
-	if (await_quorum(m, req, a, a.is_repeated_open ? NULL : l))
-		return;
-	if (!a.is_repeated_open && check_name(m, req, a, l != NULL))
-		return;
 	if (is_good_for_open(m, l, a.open_flags))
 		reply_with_handle(m, req, &l->attr, a.open_flags);
 	else
@@ -246,7 +136,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		virtual_open(m, req, ino, fi);
 	else if (past_has(m, ino))
 		open_past_file(m, req, a);
-	else if (opens_for_change(fi->flags) && (stale_paths_take_timeout(m, tid) || refuses_changes(m, tid)))
+	else if ((fi->flags & O_TRUNC) != 0 && locks_may_have_queued_under_lost_lock(m, tid))
 		refuse_open(req, ino);
 	else
 		open_file(m, req, a);
@@ -423,7 +313,6 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 	                         .data_len = (uint32_t)size},
 	               .flags = (append ? FS_F_APPEND : 0) | file_kill_suid(requester_of(req).uid)},
 	        .done = write_done,
-	        .is_bulk = fi->writepage == 0,
 	        .ino = ino,
 	        .size = size,
 	        .lock_owner = fi->lock_owner,

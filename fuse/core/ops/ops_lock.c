@@ -16,7 +16,6 @@
 #include "../state/lost_inodes.h"
 #include "../state/reply.h"
 #include "../state/send_reply.h"
-#include "../requests/outage.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../../../src/base/mem.h"
@@ -139,7 +138,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 		else if (!bytes)
 			l->token = 0;
 		/* A lock that has stayed with the mount has an old token. */
-		if (r->is_cached && l->ranges.len == 0)
+		if (r->source == SOURCE_CACHE && l->ranges.len == 0)
 			l->confirmed_index = client_seen(r->mount->client).pos.index;
 		if (res->err == 0)
 			lock_ranges_add(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
@@ -263,14 +262,12 @@ static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 		ask_cluster(req, f, op);
 }
 
-/* fcntl(2) promises that no writer comes between a shared lock and its conversion. An optimistic lock that
- * could not be upgraded has kept no writer away, so the program must unlock and begin again. */
-static bool is_unsafe_conversion(const struct mount *m, pid_t tid, const struct file *f,
-                                 const struct fs_op *op)
+/* fcntl(2) promises that no writer comes between a shared lock and its conversion. An optimistic lock has kept no
+ * writer away, so the program must unlock and begin again. */
+static bool is_unsafe_conversion(const struct file *f, const struct fs_op *op)
 {
 	return (op->flags & (FS_F_LOCK_BYTES | FS_F_LOCK_SHARED)) == FS_F_LOCK_BYTES &&
-	       optimistic_find(f->inode, op) != NULL &&
-	       (!m->stale || (op->flags & FS_F_LOCK_WAIT) != 0 || outage_time_left_ms(m, tid) > 0);
+	       optimistic_find(f->inode, op) != NULL;
 }
 
 static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
@@ -283,9 +280,7 @@ static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
 		(void)send_reply_err(req, errno_of_lost_lock(l, op));
 	else if (past_has(m, op->ino) && (op->flags & FS_F_LOCK_SHARED) != 0)
 		(void)send_reply_err(req, 0); /* the past has no writers */
-	else if (!was_sent && optimistic_must_wait(m, fuse_req_ctx(req)->pid, f, op))
-		optimistic_wait(req, f, op, start_lock);
-	else if (!was_sent && is_unsafe_conversion(m, fuse_req_ctx(req)->pid, f, op))
+	else if (!was_sent && is_unsafe_conversion(f, op))
 		(void)send_reply_err(req, (op->flags & FS_F_LOCK_WAIT) != 0 ? EDEADLK : EAGAIN);
 	else if (!was_sent && may_be_optimistic(f->inode, op) && optimistic_is_needed(m, f, op))
 		optimistic_grant(req, f, op, start_lock);
@@ -374,7 +369,6 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	struct request_args a = {
 	        .op = {.kind = FS_OP_LOCK_TEST, .ino = ino, .lock_owner = fi->lock_owner},
 	        .done = getlk_done,
-	        .needs_leader = true,
 	        .file = file_with_inode(req, fi, EOPNOTSUPP),
 	};
 
@@ -383,8 +377,6 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	set_range(&a.op, lock);
 	if (optimistic_find(a.file->inode, &a.op) != NULL)
 		a.kind = REQUEST_OPTIMISTIC;
-	else /* a writer asks this before it takes its lock */
-		a.awaits_quorum = (a.file->flags & O_ACCMODE) != O_RDONLY;
 	if (past_has(mount_of(req), ino))
 		(void)send_reply_lock(req, &(struct flock){.l_type = F_UNLCK});
 	else

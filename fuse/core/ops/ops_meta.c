@@ -1,11 +1,4 @@
-/* Lookups and attributes.
- *
- * If the kernel checks modes (default_permissions), it needs the root's attributes for every
- * path, and with -o acl its access control list. That includes paths in .raft/, which must work
- * without a quorum. So while the client has no connection to a leader, these requests get the last
- * known answer after a moment (REQUEST_ROOT). Everything else below the root still waits for the
- * cluster. Rejected: a timeout for the root's attributes that outlasts the lease, which would make
- * them stale in a healthy cluster, too. */
+/* Lookups and attributes. */
 #include "ops.h"
 
 #include <errno.h>
@@ -26,6 +19,7 @@
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../requests/timeouts.h"
+#include "../requests/top_directory.h"
 #include "../locks/truncation.h"
 #include "../dot_raft/virtual.h"
 
@@ -93,7 +87,6 @@ static bool may_be_in_use(const struct request *r)
 static void lookup_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
-	struct found_file *found = &m->found[(unsigned)r->caller % MOUNT_FOUND_FILES];
 	bool drops_name = m->kernel_drops_names && res->err != -EINTR;
 
 	if (drops_name && last_error_is_for(res->err) && keep_name(r))
@@ -103,8 +96,6 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	} else if (drops_name && res->err == -ENOLCK && may_be_in_use(r)) {
 		request_reply_code(r, ENOMEM); /* the only error after which the kernel keeps the name */
 	} else {
-		if (found->name == 0) /* no open(2) follows */
-			found->pid = 0;
 		if (drops_name)
 			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));
 		request_reply_code(r, reply_errno(res->err, false));
@@ -119,7 +110,7 @@ static uint64_t take_found_file(struct mount *m, pid_t pid, uint64_t parent, str
 
 	if (pid == 0 || f->pid != pid || f->name != object_of_name(parent, name))
 		return 0;
-	f->name = 0;
+	f->pid = 0;
 	return mount_now_ms(m) - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
 }
 
@@ -183,10 +174,8 @@ static void reply_attr(struct request *r, const struct fs_result *res, bool kern
 		request_reply_code(r, EACCES);
 		return;
 	}
-	if (res->attr.ino == FS_ROOT_INO) {
-		m->root = res->attr;
-		m->root_known = true;
-	}
+	if (res->attr.ino == FS_ROOT_INO)
+		top_directory_note_attr(m, &res->attr);
 	kernel_inodes_update(&m->kernel_inodes, &res->attr);
 	i = inode_find(&m->inodes, res->attr.ino);
 	if (i != NULL && truncation_is_pending_for(i, r->caller))
@@ -211,33 +200,36 @@ static void getattr_done(struct request *r, const struct fs_result *res)
 	if (again.tries++ == 0)
 		again.until_ms = mount_now_ms(m) + PAGES_CHECK_MS_MAX;
 	again.skips_cache = true;
-	if (i == NULL || r->is_stale || truncation_is_pending_for(i, r->caller) ||
+	if (i == NULL || request_is_stale(r) || truncation_is_pending_for(i, r->caller) ||
 	    pages_try_growing(m, i, &res->attr) || mount_now_ms(m) >= again.until_ms)
 		reply_attr(r, res, true);
 	else
 		request_start(m, request_take(r), &again);
 }
 
-/* With read=available the mount exists even if nothing can answer reads, and with subdir= it can lose
- * the right to read its top directory. With at=, its point can be dropped. The mount's owner and the superuser then get default
- * attributes for this directory, so that they can enter .raft/. */
+/* The host can lose the right to read the top directory, that of subdir= can be missing, and the point of at= can be
+ * dropped. The mount's owner and the superuser must still be able to enter .raft/. */
+static bool keeps_dot_raft_open(const struct request *r, int code)
+{
+	const struct mount *m = r->mount;
+
+	return (code == -EACCES || (code == -ESTALE && m->at != 0) || m->top.state == TOP_UNKNOWN) &&
+	       code != -EINTR && mount_is_run_by(m, requester_uid(r));
+}
+
 static void root_attr_done(struct request *r, const struct fs_result *res)
 {
-	const struct fs_attr unknown = {.ino = FS_ROOT_INO,
-	                                .mode = S_IFDIR | 0700,
-	                                .nlink = 2,
-	                                .uid = r->mount->uid,
-	                                .gid = r->mount->gid};
+	struct mount *m = r->mount;
+	struct fs_attr attr;
 	struct stat st;
 
 	if (res->err == -EACCES)
-		r->mount->root_known = r->mount->root_acl_known = false;
+		m->top.has_attr = false;
 	if (res->err == 0) {
 		reply_attr(r, res, true);
-	} else if (mount_is_run_by(r->mount, requester_uid(r)) &&
-	           (res->err == -EACCES || (res->err == -ESTALE && r->mount->at != 0) ||
-	            (res->err == RFS_ENOQUORUM && r->mount->stale))) {
-		reply_stat(&st, &r->mount->view, r->mount->root_known ? &r->mount->root : &unknown);
+	} else if (res->err == RFS_ENOQUORUM || keeps_dot_raft_open(r, res->err)) {
+		attr = top_directory_recall(m);
+		reply_stat(&st, &m->view, &attr);
 		(void)send_reply_attr(request_take(r), &st, 0.0);
 	} else {
 		request_reply_code(r, reply_errno_ino(res->err, false));
@@ -249,12 +241,10 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct mount *m = mount_of(req);
 	bool is_root = ino == FS_ROOT_INO;
 	const struct request_args a = {
-	        .kind = is_root && m->options->check_permission ? REQUEST_ROOT : REQUEST_ORDINARY,
+	        .kind = is_root ? REQUEST_REMEMBERED : REQUEST_ORDINARY,
 	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
 	        .done = is_root ? root_attr_done : getattr_done,
 	        .handles_errors = is_root,
-	        .has_default = is_root && mount_reads_available(m),
-	        .default_needs_owner = true,
 	};
 
 	(void)fi;
@@ -309,21 +299,15 @@ static bool is_redundant(struct mount *m, struct fs_op op)
 	if (i != NULL && (i->locks != NULL || i->optimistic_locks != NULL))
 		return false;
 	/* After a handover, the previous process may have sent the change. */
-	if (m->stale || m->resumed != NULL)
+	if (m->resumed != NULL)
 		return false;
 	view_op(&m->view, &op);
 	return client_alters_nothing(m->client, &op);
 }
 
-/* With read=local, the path may have led to a removed file. After ESTALE, the kernel looks it up again. */
+/* The kernel takes this reply even if the mount has expired the attributes since. */
 static void setattr_done(struct request *r, const struct fs_result *res)
 {
-	if (r->mount->options->read == READ_LOCAL && file_is_gone(r->mount, &res->attr) &&
-	    entries_last_lookup(r->mount, r->caller, r->args.ino) != NULL) {
-		request_reply_code(r, ESTALE);
-		return;
-	}
-	/* The kernel takes this reply even if the mount has expired the attributes since. */
 	reply_attr(r, res, false);
 }
 
@@ -387,32 +371,35 @@ void op_readlink(fuse_req_t req, fuse_ino_t ino)
 
 static void statfs_done(struct request *r, const struct fs_result *res)
 {
-	struct fs_statfs s;
-	struct reader rd = reader_of(res->data, res->data_len);
+	const struct fs_statfs *s = &r->mount->top.space;
 	struct statvfs st = {
 	        .f_bsize = STATFS_BLOCK_BYTES,
 	        .f_frsize = STATFS_BLOCK_BYTES,
 	        .f_namemax = FS_NAME_BYTES_MAX,
 	};
 
-	if (!fs_statfs_get(&rd, &s)) {
-		request_reply_code(r, EIO);
+	if (res->err != RFS_ENOQUORUM && !top_directory_note_space(r->mount, res)) {
+		request_reply_code(r, res->err != 0 ? reply_errno(res->err, false) : EIO);
 		return;
 	}
-	st.f_blocks = s.bytes_total / STATFS_BLOCK_BYTES;
-	st.f_bfree = s.bytes_free / STATFS_BLOCK_BYTES;
+	st.f_blocks = s->bytes_total / STATFS_BLOCK_BYTES;
+	st.f_bfree = s->bytes_free / STATFS_BLOCK_BYTES;
 	st.f_bavail = st.f_bfree;
 	/* Only disk space limits the number of inodes. Report a free inode for each free block. */
 	st.f_ffree = st.f_bfree;
 	st.f_favail = st.f_bfree;
-	st.f_files = s.inodes_used + st.f_ffree;
+	st.f_files = s->inodes_used + st.f_ffree;
 	(void)send_reply_statfs(request_take(r), &st);
 }
 
-void op_statfs(fuse_req_t req, fuse_ino_t ino)
+void op_statfs(fuse_req_t req, fuse_ino_t)
 {
-	const struct request_args a = {.op = {.kind = FS_OP_STATFS}, .done = statfs_done};
+	const struct request_args a = {
+	        .kind = REQUEST_REMEMBERED,
+	        .op = {.kind = FS_OP_STATFS},
+	        .done = statfs_done,
+	        .handles_errors = true,
+	};
 
-	(void)ino;
 	request_start(mount_of(req), req, &a);
 }

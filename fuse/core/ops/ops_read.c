@@ -64,11 +64,8 @@ static void start_step(fuse_req_t req, struct request_args a, enum read_step ste
 		a.op = read_op(a.ino, a.offset, bytes_to_fetch(mount_of(req), &a));
 	a.read_step = (int)step;
 	a.locks_seq = mount_of(req)->locks_seq;
-	/* Let later messages overtake this read on a slow link only if the file is open read-only. Otherwise the reply
-	 * to a later write through the same open file could arrive before the reply to this read. */
-	a.is_bulk = (a.file->flags & O_ACCMODE) == O_RDONLY;
 	a.done = step_done;
-	a.handles_errors = a.skips_cache = a.awaits_quorum = false;
+	a.handles_errors = a.skips_cache = false;
 	request_start(mount_of(req), req, &a);
 }
 
@@ -130,7 +127,6 @@ static void judge_refused_read(struct request *r, const struct held_lock *l)
 	    op->lock_session != client_session(c)) {
 		start_step(request_take(r), r->args, (enum read_step)r->args.read_step);
 	} else if (client_is_resuming(c)) {
-		r->args.awaits_quorum = true;
 		read_under_lock(r, l);
 	} else {
 		refuse_read(r);

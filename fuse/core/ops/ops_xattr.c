@@ -28,6 +28,7 @@
 #include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
+#include "../requests/top_directory.h"
 #include "../locks/truncation.h"
 #include "../dot_raft/virtual.h"
 #include "../dot_raft/virtual_text.h"
@@ -139,26 +140,28 @@ static void past_acl_done(struct request *r, const struct fs_result *res)
 		request_reply_code(r, reply_errno_ino(res->err, false));
 }
 
-static void remember_root_acl(struct mount *m, const struct fs_result *res)
-{
-	if ((res->err != 0 && res->err != -ENODATA) || res->data_len > sizeof(m->root_acl))
-		return;
-	m->root_acl_known = true;
-	m->root_acl_len = res->err == 0 ? res->data_len : 0;
-	if (m->root_acl_len > 0)
-		memmove(m->root_acl, res->data, m->root_acl_len);
-}
-
+/* Only the owner of a stale mount may pass without a check, because nothing repeats it there. */
 static void root_acl_done(struct request *r, const struct fs_result *res)
 {
-	remember_root_acl(r->mount, res);
-	if (res->err == -EACCES &&
-	    mount_is_run_by(r->mount, requester_uid(r))) /* so that .raft/ stays open */
+	struct mount *m = r->mount;
+	const bool is_owner = res->err != 0 && res->err != -ENODATA && mount_is_run_by(m, requester_uid(r));
+
+	top_directory_note_acl(m, res);
+	if (r->own)
+		return;
+	if (res->err == RFS_ENOQUORUM && (is_owner || !mount_reads_available(m))) {
+		(void)top_directory_recall(m);
+		if (m->top.acl_len > 0)
+			reply_with_value(request_take(r), r->args.size, m->top.acl, m->top.acl_len);
+		else
+			request_reply_code(r, ENODATA);
+	} else if (is_owner && (res->err == -EACCES || res->err == -EIO)) { /* so that .raft/ stays open */
 		request_reply_code(r, ENODATA);
-	else if (res->err != 0)
+	} else if (res->err != 0) {
 		request_reply_code(r, reply_errno_ino(res->err, false));
-	else if (!r->own)
+	} else {
 		get_xattr_done(r, res);
+	}
 }
 
 void ops_learn_root_acl(struct mount *m)
@@ -195,10 +198,10 @@ static void stale_done(struct request *r, const struct fs_result *res)
 static void get_version_or_stale(fuse_req_t req, fuse_ino_t ino, size_t size, bool is_stale)
 {
 	request_start(mount_of(req), req,
-	              &(struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino},
+	              &(struct request_args){.kind = is_stale ? REQUEST_REMEMBERED : REQUEST_ORDINARY,
+	                                     .op = {.kind = FS_OP_GETATTR, .ino = ino},
 	                                     .done = is_stale ? stale_done : version_done,
 	                                     .handles_errors = is_stale,
-	                                     .has_default = is_stale,
 	                                     .size = size});
 }
 
@@ -234,7 +237,7 @@ void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	           is_acl = acl_kind_of(fs_str_of(name)) == ACL_ACCESS,
 	           is_root_acl = is_acl && ino == FS_ROOT_INO && !is_past;
 	const struct request_args a = {
-	        .kind = is_root_acl ? REQUEST_ROOT : REQUEST_ORDINARY,
+	        .kind = is_root_acl ? REQUEST_REMEMBERED : REQUEST_ORDINARY,
 	        .op = {.kind = FS_OP_GETXATTR, .ino = ino, .xattr = {.name = fs_str_of(name)}},
 	        .done = is_root_acl         ? root_acl_done
 	                : is_acl && is_past ? past_acl_done

@@ -7,13 +7,10 @@
 #include "../locks/locks.h"
 #include "ops.h"
 #include "../locks/optimistic_locks.h"
-#include "../requests/outage.h"
-#include "../open_files/pages_state.h"
 #include "../state/reply.h"
 #include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../../../src/base/minmax.h"
-#include "../../../src/model/object.h"
 
 /* If the file changes between the LOCK_TEST and the read of the file, retry immediately, up to this many times. After
  * that, a non-blocking lock request fails, and a blocking one pauses before each attempt. */
@@ -45,7 +42,6 @@ static struct fs_op lock_op_of(const struct request_args *a)
 static void start_test(fuse_req_t req, struct request_args a)
 {
 	rfs_check(a.kind == REQUEST_OPTIMISTIC && a.handles_errors);
-	a.awaits_quorum = false;
 	a.op = lock_op_of(&a);
 	a.op.kind = FS_OP_LOCK_TEST;
 	a.op.flags &= FS_F_LOCK_BYTES | FS_F_LOCK_SHARED;
@@ -61,71 +57,12 @@ static struct request_args describe_attempt(struct file *f, const struct fs_op *
 	return (struct request_args){
 	        .kind = REQUEST_OPTIMISTIC,
 	        .handles_errors = true,
-	        .needs_leader = true,
 	        .file = f,
 	        .lock_owner = op->lock_owner,
 	        .offset = op->lock.offset,
 	        .size = op->lock.size,
 	        .lock = {.flags = op->flags, .pid = op->lock.pid, .restart = restart},
 	};
-}
-
-/* ---- waiting for the cluster ---- */
-
-static bool may_await_quorum(const struct mount *m, pid_t tid)
-{
-	return m->stale && outage_time_left_ms(m, tid) > 0;
-}
-
-bool optimistic_must_wait(const struct mount *m, pid_t tid, const struct file *f,
-                          const struct fs_op *op)
-{
-	const struct optimistic_lock *own = optimistic_find(f->inode, op);
-	const bool converts = (op->flags & FS_F_LOCK_SHARED) == 0 && own != NULL &&
-	                      !own->is_final && !own->file->lacks_write;
-
-	return m->stale ? converts && may_await_quorum(m, tid) : converts || f->inode->is_upgrading;
-}
-
-static void wait_done(struct request *r, const struct fs_result *res)
-{
-	const struct fs_op op = lock_op_of(&r->args);
-
-	if (res->err == 0 || (res->err == RFS_ENOQUORUM && (r->mount->stale || waits(r))))
-		r->args.lock.restart(request_take(r), r->args.file, &op);
-	else
-		request_reply_code(r, reply_errno(res->err, true));
-}
-
-void optimistic_wait(fuse_req_t req, struct file *f, const struct fs_op *op, lock_starter restart)
-{
-	struct request_args a = describe_attempt(f, op, restart);
-
-	a.done = wait_done;
-	a.awaits_quorum = true;
-	request_start(mount_of(req), req, &a);
-}
-
-/* Whether the lock or the change that stands in the way of a stale attempt is probably this mount's own, which the
- * source has not caught up with. */
-static bool is_written_here(const struct request *r)
-{
-	const struct mount *m = r->mount;
-	const struct seen_file *seen = seen_files_find(
-	        &m->seen, object_of_inode(view_cluster_ino(&m->view, r->inode->ino)));
-
-	return seen != NULL && seen->is_written_here;
-}
-
-/* Returns false if the request of `r` may not wait for the end of the outage. */
-static bool await_quorum(struct request *r)
-{
-	const struct fs_op op = lock_op_of(&r->args);
-
-	if (!may_await_quorum(r->mount, r->caller))
-		return false;
-	optimistic_wait(request_take(r), r->args.file, &op, r->args.lock.restart);
-	return true;
 }
 
 /* ---- trying again ---- */
@@ -165,7 +102,7 @@ static void handle_error(struct request *r, int code)
 {
 	if (code == RFS_ENOQUORUM && waits(r) && !r->mount->stale)
 		try_later(r);
-	else if (code != RFS_ENOQUORUM || !is_written_here(r) || !await_quorum(r))
+	else
 		request_reply_code(r, reply_errno_ino(code, false));
 }
 
@@ -176,7 +113,7 @@ static void handle_error(struct request *r, int code)
 static bool is_unchanged_since_test(const struct request *r, const struct fs_result *file)
 {
 	return file->attr.version <= r->args.lock.free_index &&
-	       (!r->is_stale ||
+	       (!request_is_stale(r) ||
 	        max_u64(file->index, file->attr.version) >= r->args.lock.free_index);
 }
 
@@ -194,7 +131,7 @@ static void file_done(struct request *r, const struct fs_result *res)
 		r->args.lock.restart(request_take(r), f, &op);
 		return;
 	}
-	if (!r->is_stale)
+	if (!request_is_stale(r))
 		f->lacks_write = ops_lacks_level(&res->attr, ACCESS_WRITE);
 	if (own != NULL && own->version != res->attr.version) {
 		request_reply_code(r, waits(r) ? ESTALE : EAGAIN);
@@ -202,11 +139,9 @@ static void file_done(struct request *r, const struct fs_result *res)
 		reading_end(r->mount, &f->reading);
 		reading_note_lock(r->mount, r->caller);
 		request_reply_code(r, -optimistic_add(r->mount, f, r->caller, &op, res));
-		if (!r->mount->stale && !f->lacks_write) /* the lock can become a real one */
-			mount_set_timer(r->mount, MOUNT_TIMER_LOCKS, 0);
 	} else if (r->args.tries < QUICK_TRIES) {
 		start_test(request_take(r), r->args);
-	} else if (!await_quorum(r)) { /* the mount has seen a newer version than the source */
+	} else {
 		try_later(r);
 	}
 }
@@ -237,7 +172,7 @@ static bool may_pass(const struct request *r, const struct fs_lock *blocker, uin
 {
 	const struct request_args *a = &r->args;
 
-	return since != 0 && waits(r) && (r->is_stale || since > a->lock.first_index) &&
+	return since != 0 && waits(r) && (request_is_stale(r) || since > a->lock.first_index) &&
 	       blocker->offset <= a->offset &&
 	       lock_range_end(blocker->offset, blocker->size) >= lock_range_end(a->offset, a->size);
 }
@@ -247,7 +182,7 @@ static void test_done(struct request *r, const struct fs_result *res)
 	struct reader found = reader_of(res->data, res->data_len);
 	/* Without a quorum, the answer may lack the latest locks of this mount. So also check the mount's own list for
 	 * an exclusive flock(2) lock. */
-	const bool is_locked_here = r->is_stale && !lock_op_is_of_bytes(&r->args.op) &&
+	const bool is_locked_here = request_is_stale(r) && !lock_op_is_of_bytes(&r->args.op) &&
 	                            locks_has_exclusive_flock(r->inode);
 	struct fs_lock blocker;
 
@@ -259,15 +194,8 @@ static void test_done(struct request *r, const struct fs_result *res)
 		read_file(r, res->index);
 	else if (!is_locked_here && may_pass(r, &blocker, res->value))
 		read_file(r, res->value);
-	else if (is_locked_here || !is_written_here(r) || !await_quorum(r))
+	else
 		try_later(r);
-}
-
-/* The processes that share the memory of a file change it under shared locks too, as in SQLite's WAL mode. So it has
- * no version that a lock could be tied to. */
-static bool shares_memory(const struct inode *i)
-{
-	return i->pages != NULL && i->pages->is_writable && i->locks != NULL;
 }
 
 void optimistic_grant(fuse_req_t req, struct file *f, const struct fs_op *op, lock_starter restart)
@@ -275,8 +203,6 @@ void optimistic_grant(fuse_req_t req, struct file *f, const struct fs_op *op, lo
 	rfs_check(op->kind == FS_OP_LOCK && (op->flags & FS_F_LOCK_SHARED) != 0);
 	if (!lock_op_is_of_bytes(op) && optimistic_find(f->inode, op) != NULL)
 		(void)send_reply_err(req, 0);
-	else if (shares_memory(f->inode) && may_await_quorum(mount_of(req), fuse_req_ctx(req)->pid))
-		optimistic_wait(req, f, op, restart);
 	else
 		start_test(req, describe_attempt(f, op, restart));
 }

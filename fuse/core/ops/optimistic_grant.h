@@ -17,10 +17,4 @@ bool optimistic_is_needed(const struct mount *m, const struct file *f, const str
  * able to grant the lock while the request waits, the request is passed to `restart` instead. */
 void optimistic_grant(fuse_req_t req, struct file *f, const struct fs_op *op, lock_starter restart);
 
-/* Whether the LOCK `op` of thread `tid` must first wait for the upgrade of optimistic locks (lock_upgrades.h). */
-bool optimistic_must_wait(const struct mount *m, pid_t tid, const struct file *f,
-                          const struct fs_op *op);
-/* Wait like a change, until the outage is over and the locks of the file are upgraded. Then call `restart`. */
-void optimistic_wait(fuse_req_t req, struct file *f, const struct fs_op *op, lock_starter restart);
-
 #endif

@@ -4,57 +4,31 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <utlist.h>
-#include "detours.h"
 #include "../open_files/handle.h"
 #include "outage.h"
+#include "progress.h"
 #include "request.h"
-#include "stale_paths.h"
 #include "timeouts.h"
-#include "waiting.h"
 
-#define CHECK_SIGNALS_EVERY_MS 50u /* FUSE reports only the first signal; /proc shows the others */
+#define CHECK_SIGNALS_EVERY_MS 50u   /* FUSE reports only the first signal; /proc shows the others */
+#define NO_SIGNALS_MS          3000u /* must be longer than an election */
 
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 {
 	return m->shell->processes->signals(m, tid);
 }
 
-/* Answer a request about the root directory from memory, if no leader is connected. */
-static bool answer_from_memory(struct request *r)
-{
-	struct mount *m = r->mount;
-	bool is_acl = r->args.op.kind == FS_OP_GETXATTR;
-	const struct fs_result attr = {.has_attr = true, .attr = m->root},
-	                       acl = {.err = m->root_acl_len == 0 ? -ENODATA : 0,
-	                              .data = m->root_acl,
-	                              .data_len = m->root_acl_len};
-	struct client_info info;
-
-	client_get_info(m->client, &info);
-	if (info.connected || r->is_stale || !(is_acl ? m->root_acl_known : m->root_known))
-		return false;
-	if (r->sent != NULL)
-		client_cancel(r->sent);
-	request_end(r, is_acl ? &acl : &attr);
-	return true;
-}
-
 /* End a request if its caller has received a signal that requires this. Any signal ends the wait
  * for a lock, because programs limit this wait with alarm(2). */
 static bool end_if_interrupted(struct request *r)
 {
-	bool sent = r->is_change && r->sent != NULL;
+	bool sent = progress_has_sent_change(r);
 
-	if (waiting_is_for_lock(r) || (r->args.lock.flags & FS_F_LOCK_WAIT) != 0) {
+	if (progress_is_blocking_lock(r) || (r->args.lock.flags & FS_F_LOCK_WAIT) != 0) {
 		request_fail(r, -EINTR);
 		return true;
 	}
 	switch (read_signals(r->mount, r->caller)) {
-	case CALLER_HANDLES_STOP:
-		if (r->is_change || outage_is_patient(r) || outage_read_serves_change(r))
-			return false;
-		request_fail(r, -EINTR);
-		return true;
 	case CALLER_CONTINUES: return false;
 	case CALLER_UNKNOWN: /* the signal may be harmless, so wait for the result */
 		if (sent)
@@ -114,39 +88,60 @@ static bool is_caller_stopping(const struct request *r)
 	return is_stopping(m, r->caller) || m->shell->processes->is_exiting(m, r->caller);
 }
 
-/* End a slow request if a signal or a timeout requires it, or if the mount can answer it without a
- * leader. Returns true if it has ended. */
+/* End `r` with `code`, unless it is a change that may have been made. */
+static void give_up(struct request *r, int code)
+{
+	const bool is_open = progress_has_sent_change(r) && client_may_have_effect(progress_of(r)->sent);
+
+	request_fail(r, is_open ? RFS_EUNKNOWN : code);
+}
+
+/* The client ends a request that was sent. One that waits for a truncation or for changes ends with those. */
+static bool is_overdue_in_queue(struct request *r)
+{
+	return r->waits_for != WAIT_NONE && r->waits_for != WAIT_TRUNCATION &&
+	       r->waits_for != WAIT_CHANGES && timeouts_is_overdue(r);
+}
+
+static bool is_stopping_unreported(const struct request *r, uint64_t now)
+{
+	return !r->interrupted && progress_has_no_signals(r) && now - r->began_ms >= NO_SIGNALS_MS &&
+	       is_caller_stopping(r);
+}
+
+static bool end_if_outage_requires(struct request *r)
+{
+	switch (outage_judge(r)) {
+	case OUTAGE_WAIT: return false;
+	case OUTAGE_GIVE_UP: give_up(r, RFS_ENOQUORUM); break;
+	case OUTAGE_REPEAT_CALL: request_fail(r, -ERESTART); break;
+	}
+	return true;
+}
+
+/* Returns true if the request has ended. */
 static bool check_request(struct request *r, uint64_t now)
 {
-	if (r->check_at_ms == 0 || now < r->check_at_ms)
+	struct progress *p = progress_of(r);
+
+	if (p->check_at_ms == 0 || now < p->check_at_ms)
 		return false;
-	if (r->args.pause_ms != 0) {
-		rfs_check(r->sent == NULL);
-		request_end(r, &(struct fs_result){0});
-		return true;
-	}
 	timeouts_skip_standstill(r);
-	if (stale_paths_end_wait(r)) {
-		request_resume(r);
-		return true;
-	}
-	if (r->waits_in != NULL && (timeouts_is_overdue(r) || detours_refuse(r))) {
+	if (r->waits_for == WAIT_PAUSE) {
+		request_end(r, &(struct fs_result){});
+	} else if (is_overdue_in_queue(r)) {
 		request_fail(r, RFS_ENOQUORUM);
-		return true;
-	}
-	if (r->interrupted && end_if_interrupted(r))
-		return true;
-	if (!r->interrupted && waiting_has_no_signals(r) && is_caller_stopping(r)) {
+	} else if (is_stopping_unreported(r, now)) {
 		request_fail(r, RFS_EUNKNOWN);
-		return true;
+	} else if (!request_is_stale(r) && outage_is_refusal(r->mount)) {
+		give_up(r, -EACCES);
+	} else if (!(r->interrupted && end_if_interrupted(r)) && !end_if_outage_requires(r)) {
+		p->check_at_ms = now + (r->interrupted || progress_has_no_signals(r)
+		                                ? CHECK_SIGNALS_EVERY_MS
+		                                : PROGRESS_CHECK_EVERY_MS);
+		return false;
 	}
-	if (!r->interrupted && r->args.kind == REQUEST_ROOT && !r->args.awaits_quorum &&
-	    answer_from_memory(r))
-		return true;
-	r->check_at_ms =
-	        now + (r->interrupted || waiting_has_no_signals(r) ? CHECK_SIGNALS_EVERY_MS
-	                                                           : REQUEST_CHECK_EVERY_MS);
-	return false;
+	return true;
 }
 
 void requests_check(struct mount *m)
@@ -161,9 +156,9 @@ void requests_check(struct mount *m)
 			ended = check_request(r, now);
 			if (ended)
 				break;
-			needed = needed || r->check_at_ms != 0;
+			needed = needed || progress_of(r)->check_at_ms != 0;
 		}
 	} while (ended);
 	if (needed)
-		waiting_start_timer(m);
+		progress_start_timer(m);
 }

@@ -1,12 +1,11 @@
-/* Ends the requests that take long, after a signal or a timeout.
+/* Ends the requests that take long: after a signal, after a timeout, or as outage.h decides.
  *
- * A signal to the caller ends its request only if the signal asks the process to end, or if the request waits for a
- * lock. A file operation must not fail with EINTR because of a timer or a child, and a program that repeats a write
- * after EINTR would write twice. A SIGTERM or SIGHUP that the program handles ends only a read that is not patient
- * (outage.h).
+ * A signal to the caller ends its request only if the signal asks the process to end (CALLER_STOPS), or if the request
+ * waits for a lock. A file operation must not fail because of a signal that the program handles: a failed stat(2) looks
+ * like a missing file, and a program that repeats a write would write twice.
  *
- * After such a signal, the reply has REQUEST_INTERRUPT_GRACE_MS to arrive. If it does not arrive, a change that was sent
- * ends with ETIMEDOUT, because its outcome is unknown, and everything else with EINTR. */
+ * After such a signal, the reply has 0.1 s to arrive. If it does not arrive, a change that was sent ends with ETIMEDOUT,
+ * because its outcome is unknown, and everything else with EINTR. */
 #ifndef RFS_FUSE_CHECKS_H
 #define RFS_FUSE_CHECKS_H
 

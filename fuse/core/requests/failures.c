@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include "../state/last_error.h"
-#include "outage.h"
 #include "../open_files/owned.h"
 #include "../state/lost_inodes.h"
 #include "../open_files/past_inodes.h"
@@ -28,11 +27,11 @@ static const char *find_request_name(const struct request *r)
 /* The time for which `r` has had no answer, as the user has configured it. */
 static uint64_t find_limit_ms(const struct request *r)
 {
-	const struct mount_options *o = r->mount->options;
+	const struct mount *m = r->mount;
 
-	if (outage_is_patient(r) && client_outage_ms(r->mount->client, 0) != UINT64_MAX)
-		return o->outage_ms;
-	return r->mount->stale ? o->patience_ms : o->timeout_ms;
+	if (options_waits_for_ever(m->options))
+		return mount_now_ms(m) - r->began_ms;
+	return m->stale ? m->options->patience_ms : m->options->timeout_ms;
 }
 
 /* Write a failure to .raft/last_error and to the log. The log is skipped while the mount serves stale reads, because
@@ -98,7 +97,9 @@ static bool must_report(const struct request *r, int code)
 	 * gone, or now belongs to another session. */
 	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
 		return false;
-	if (r->has_lost_lock) /* requests_fail_under_lost_locks() has reported it */
+	if (r->loss == LOSS_OF_LOCK) /* failures_note_lost_lock() has reported it */
+		return false;
+	if (r->args.kind == REQUEST_REMEMBERED && code == RFS_ENOQUORUM) /* the caller gets an answer */
 		return false;
 	if (r->args.op.at != 0 && last_error_is_for_past(code))
 		return r->args.kind != REQUEST_QUIET;
@@ -124,7 +125,7 @@ void failures_note_end(const struct request *r, const struct fs_result *res)
 	             access_refusal_get(res->data, res->data_len, &why);
 	/* `r` may fail with EACCES only because it waited for a truncation that was refused. Do not overwrite the
 	 * report of that truncation, which names the missing access. */
-	if (res->err != -EACCES || !r->has_failed_with_truncation)
+	if (res->err != -EACCES || r->loss != LOSS_OF_TRUNCATION)
 		report_failure(r, name_of_operation(r), res->err, has_reason ? &why : NULL, NULL);
 }
 
@@ -158,8 +159,7 @@ void failures_note_refused_open(fuse_req_t req, uint64_t ino)
 	        .pid = fuse_req_ctx(req)->pid,
 	        .is_change = true,
 	        .code = RFS_ENOQUORUM,
-	        .reason = m->stale ? NULL : LOST_LOCK_REASON,
-	        .timeout_ms = m->options->outage_ms,
+	        .reason = LOST_LOCK_REASON,
 	};
 
 	write_report(m, f, requester_of(req).uid);

@@ -1,29 +1,12 @@
-/* Decides which calls wait through an outage, and reports them in .raft/status. */
+/* Decides which requests stop waiting in an outage, and where the others wait. */
 #include "outage.h"
 
+#include <errno.h>
 #include <string.h>
-#include "../locks/locks.h"
-#include "../../../src/base/log.h"
-#include "../../../src/base/text.h"
+#include "progress.h"
 
-#define DELAYED_MS_MIN   1000u /* no call takes this long in a healthy cluster */
-#define STATUS_LINES_MAX 8u
-
-/* ---- the time ---- */
-
-static bool get_program(const struct mount *m, pid_t tid, char name[SOURCE_PROGRAM_BYTES])
-{
-	return tid > 0 && m->shell->processes->get_name != NULL &&
-	       m->shell->processes->get_name(m, tid, name);
-}
-
-/* While the service manager waits, nobody can stop a service or shut the host down. */
-static bool is_service_manager(const struct mount *m, pid_t tid)
-{
-	char name[SOURCE_PROGRAM_BYTES];
-
-	return tid == 1 && get_program(m, tid, name) && strncmp(name, "systemd", sizeof(name)) == 0;
-}
+#define SERVICE_MANAGER_WAITS_MS 3000u /* longer than an election */
+#define LOCAL_NODE_WAIT_MS 250u
 
 bool outage_is_refusal(const struct mount *m)
 {
@@ -33,169 +16,130 @@ bool outage_is_refusal(const struct mount *m)
 	return info.refused != 0 && !info.finds_only_strangers;
 }
 
-static uint64_t time_left_ms(const struct mount *m, pid_t tid, uint64_t waited_ms)
+bool outage_has_delayed(const struct request *r)
 {
-	const uint64_t lasted_ms = client_outage_ms(m->client, waited_ms);
-
-	if (is_service_manager(m, tid) || outage_is_refusal(m))
-		return 0;
-	if (m->options->hard)
-		return UINT32_MAX;
-	if (m->stuck_index != 0 && m->stuck_index == client_seen(m->client).pos.index)
-		return 0;
-	return lasted_ms < m->options->outage_ms ? m->options->outage_ms - lasted_ms : 0;
+	return mount_now_ms(r->mount) - r->began_ms >= OUTAGE_MS_MIN;
 }
 
-uint64_t outage_time_left_ms(const struct mount *m, pid_t tid)
+/* With read=local, the leader may never have been asked. */
+static bool is_leader_silent_for(const struct mount *m, uint64_t ms)
 {
-	return time_left_ms(m, tid, 0);
+	return m->options->read != READ_LOCAL &&
+	       client_outage_ms(m->client) >= ms + client_slack_ms(m->client);
 }
 
-/* If the disks of a majority hang, the leader still answers reads, so the client measures no outage. It is over when
- * the log grows again. */
-void outage_note_end(const struct request *r, int code)
+bool outage_lasts(const struct mount *m)
+{
+	return m->stale || is_leader_silent_for(m, OUTAGE_MS_MIN);
+}
+
+/* The time belongs to the outage, so that a program with many calls waits only once. If the disks of a majority hang,
+ * the leader still answers, and only the age of the request shows the outage. */
+static bool has_lasted(const struct request *r, uint64_t ms)
+{
+	const struct mount *m = r->mount;
+
+	return is_leader_silent_for(m, ms) ||
+	       mount_now_ms(m) - r->began_ms >= ms + client_slack_ms(m->client);
+}
+
+/* While the service manager waits, nobody can stop a service or shut the host down. */
+static bool is_service_manager(const struct mount *m, pid_t tid)
+{
+	const struct mount_processes *ask = m->shell->processes;
+	char name[SOURCE_PROGRAM_BYTES];
+
+	return tid == 1 && ask->get_name != NULL && ask->get_name(m, tid, name) &&
+	       strncmp(name, "systemd", sizeof(name)) == 0;
+}
+
+/* ---- waiting where the kernel holds no lock ---- */
+
+static enum call_kind find_movable_call(const struct request *r)
+{
+	const struct mount *m = r->mount;
+
+	if (!options_waits_for_ever(m->options) || !m->options->check_permission ||
+	    m->shell->processes->call_kind == NULL || is_service_manager(m, r->caller))
+		return CALL_UNKNOWN;
+	return m->shell->processes->call_kind(m, r->caller);
+}
+
+static bool stays_at_top_directory(const struct request *r)
+{
+	const struct repeated_call *call = repeated_calls_find(&r->mount->repeated_calls, r->caller);
+
+	if (r->args.op.ino != FS_ROOT_INO)
+		return false;
+	return (call != NULL && call->awaits_step) || find_movable_call(r) == CALL_LOCKS_DIRECTORY;
+}
+
+/* The kernel checks a name that it has without a lock. After an error there, older kernels would unmount what is
+ * mounted at that name. */
+static bool can_repeat_call(const struct request *r)
 {
 	struct mount *m = r->mount;
 
-	if (code == RFS_EUNKNOWN && r->is_change &&
-	    client_outage_ms(m->client, 0) < m->options->outage_ms &&
-	    client_outage_ms(m->client, mount_now_ms(m) - r->began_ms) >= m->options->outage_ms)
-		m->stuck_index = client_seen(m->client).pos.index;
-}
-
-bool outage_has_delayed(const struct request *r)
-{
-	return mount_now_ms(r->mount) - r->began_ms >= DELAYED_MS_MIN;
-}
-
-/* ---- the patient requests ---- */
-
-bool outage_read_serves_change(const struct request *r)
-{
-	const struct mount *m = r->mount;
-	const enum fs_op_kind kind = r->args.op.kind;
-	const bool may_begin_call = kind == FS_OP_LOOKUP || kind == FS_OP_GETATTR ||
-	                            kind == FS_OP_GETXATTR || kind == FS_OP_READLINK;
-
-	if (r->own || r->args.has_default || r->args.kind == REQUEST_OPTIMISTIC)
+	if (r->args.op.kind != FS_OP_LOOKUP || strcmp(r->name, "..") == 0 ||
+	    inode_number_of(&m->inodes, r->parent, fs_str_of(r->name)) != 0 ||
+	    repeated_calls_find(&m->repeated_calls, r->caller) != NULL)
 		return false;
-	if (locks_token_of_reader(r) != 0)
-		return true;
-	return may_begin_call && m->shell->processes->is_changing != NULL &&
-	       m->shell->processes->is_changing(m, r->caller);
+	return find_movable_call(r) == CALL_WALKS &&
+	       !(m->kernel_drops_names && m->shell->kernel.has_submounts(m, r->parent, r->name));
 }
 
-/* A shared lock is a read, unless its owner already has a lock. With read=available, the mount can grant it itself,
- * unless the owner has an exclusive one. */
-static bool is_patient_lock(const struct request *r)
+static enum outage_verdict choose_place(struct request *r)
 {
-	const struct fs_op *op = &r->args.op;
-
-	if (r->own || r->inode == NULL)
-		return false;
-	if ((op->flags & FS_F_LOCK_SHARED) == 0 || locks_owner_has_exclusive(r->inode, op))
-		return true;
-	return !mount_reads_available(r->mount) &&
-	       held_lock_find(r->inode, op->lock_owner, lock_op_is_of_bytes(op)) != NULL;
+	if (r->args.kind == REQUEST_REMEMBERED && !stays_at_top_directory(r))
+		return OUTAGE_GIVE_UP;
+	return can_repeat_call(r) ? OUTAGE_REPEAT_CALL : OUTAGE_WAIT;
 }
 
-bool outage_is_patient(const struct request *r)
-{
-	if (r->args.op.kind == FS_OP_LOCK)
-		return is_patient_lock(r);
-	if (r->is_change)
-		return r->args.op.kind != FS_OP_UNLOCK;
-	/* fsync(2) and close(2) wait for changes. */
-	return r->args.awaits_quorum || (request_is_barrier(r) && r->args.pause_ms == 0);
-}
-
-uint64_t outage_request_left_ms(struct request *r)
+/* A stale mount asks the node on this host, which may be down too. */
+static enum outage_verdict judge_available(const struct request *r)
 {
 	const struct mount *m = r->mount;
+	const uint64_t waited_ms = mount_now_ms(m) - r->began_ms;
 
-	if (!outage_is_patient(r)) {
-		/* With read=available, the read waits only until the mount is stale. Then stale_reads.h decides,
-		 * because most reads have a stale answer. */
-		if (r->is_change || m->stale || !outage_read_serves_change(r))
-			return 0;
-		r->args.awaits_quorum = !mount_reads_available(m);
+	if (!m->stale)
+		return OUTAGE_WAIT;
+	if (r->args.kind == REQUEST_REMEMBERED)
+		return waited_ms >= LOCAL_NODE_WAIT_MS ? OUTAGE_GIVE_UP : OUTAGE_WAIT;
+	if (waited_ms >= SERVICE_MANAGER_WAITS_MS && is_service_manager(m, r->caller))
+		return OUTAGE_GIVE_UP;
+	return OUTAGE_WAIT;
+}
+
+enum outage_verdict outage_judge(struct request *r)
+{
+	struct mount *m = r->mount;
+	struct progress *p = progress_of(r);
+
+	if (r->own)
+		return OUTAGE_WAIT;
+	if (mount_reads_available(m))
+		return judge_available(r);
+	if (!has_lasted(r, OUTAGE_MS_MIN))
+		return OUTAGE_WAIT;
+	repeated_calls_note_wait(&m->repeated_calls, mount_now_ms(m));
+	if (!p->has_its_place) {
+		p->has_its_place = true;
+		return choose_place(r);
 	}
-	return time_left_ms(m, r->caller, mount_now_ms(m) - r->began_ms);
+	if (has_lasted(r, SERVICE_MANAGER_WAITS_MS) && is_service_manager(m, r->caller))
+		return OUTAGE_GIVE_UP;
+	return OUTAGE_WAIT;
 }
 
-/* ---- .raft/status ---- */
-
-/* A request that waits in the queue of a lock has its answer. */
-static bool is_waiting_call(const struct request *r)
+void outage_note_end(const struct request *r, int code)
 {
-	const struct mount *m = r->mount;
+	struct repeated_calls *all = &r->mount->repeated_calls;
+	struct repeated_call *call = repeated_calls_find(all, r->caller);
 
-	return !r->own && outage_has_delayed(r) && outage_is_patient(r) &&
-	       (r->args.op.kind != FS_OP_LOCK || m->stale ||
-	        client_outage_ms(m->client, 0) >= DELAYED_MS_MIN);
-}
-
-static const char *verb_of(const struct request *r)
-{
-	if (r->args.open_flags != 0 && !r->is_change)
-		return "open";
-	if (r->begins_change)
-		return "make a change in";
-	if (r->args.lock.restart != NULL)
-		return "lock";
-	if (request_is_barrier(r))
-		return r->args.kind == REQUEST_FSYNC ? "sync" : "close";
-	if (r->args.op.kind == FS_OP_SETATTR || r->args.op.kind == FS_OP_SETXATTR)
-		return "change";
-	return r->is_change ? fs_op_name(r->args.op.kind) : "read";
-}
-
-static void put_path(const struct request *r, struct buf *b)
-{
-	const struct mount *m = r->mount;
-	const uint64_t ino = r->inode != NULL ? r->inode->ino : r->args.ino | r->args.op.ino;
-	struct buf path = {0};
-
-	inode_put_path(&m->inodes, m->options->subdir, r->parent != 0 ? r->parent : ino, &path);
-	if (r->parent != 0 || path.len == 0)
-		buf_printf(&path, "/%s", r->name);
-	text_put_escaped(b, (const char *)path.data, path.len);
-	buf_free(&path);
-}
-
-/* The kernel names no process when it writes pages back. */
-static void put_call(const struct request *r, struct buf *b)
-{
-	const struct mount *m = r->mount;
-	char name[SOURCE_PROGRAM_BYTES];
-	pid_t process = r->caller, parent;
-
-	if (get_program(m, r->caller, name))
-		text_put_escaped(b, name, strnlen(name, sizeof(name)));
-	else
-		buf_printf(b, "a program");
-	if (r->caller > 0 && m->shell->processes->get_ids(m, r->caller, &process, &parent))
-		buf_printf(b, " (process %d)", (int)process);
-	buf_printf(b, " has waited %llu s to %s \"", ull((mount_now_ms(m) - r->began_ms) / 1000),
-	           verb_of(r));
-	put_path(r, b);
-	buf_printf(b, "\"");
-}
-
-void outage_put_status(const struct mount *m, uid_t reader, struct buf *b)
-{
-	struct buf lines = {0};
-	unsigned n = 0;
-
-	for (const struct request *r = m->requests; r != NULL; r = r->next) {
-		if (!is_waiting_call(r) || n++ >= STATUS_LINES_MAX || !mount_is_run_by(m, reader))
-			continue;
-		buf_printf(&lines, "waiting_call: ");
-		put_call(r, &lines);
-		buf_printf(&lines, "\n");
-	}
-	if (n > 0)
-		buf_printf(b, "waiting_calls: %u\n", n);
-	buf_put(b, lines.data, lines.len);
-	buf_free(&lines);
+	if (code == -ERESTART)
+		repeated_calls_add(all, r->caller, mount_now_ms(r->mount))->awaits_step = true;
+	else if (code == -EINTR)
+		repeated_calls_remove(all, r->caller);
+	else if (call != NULL)
+		call->awaits_step = false;
 }

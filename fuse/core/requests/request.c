@@ -2,11 +2,11 @@
 #include "request.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
 #include "../open_files/commands.h"
-#include "detours.h"
 #include "../locks/directory_locks.h"
 #include "failures.h"
 #include "../open_files/handle.h"
@@ -17,22 +17,20 @@
 #include "outage.h"
 #include "../open_files/owned.h"
 #include "../open_files/past_inodes.h"
+#include "progress.h"
 #include "../state/reply.h"
 #include "../state/send_reply.h"
 #include "../open_files/requester.h"
-#include "stale_paths.h"
 #include "stale_reads.h"
 #include "timeouts.h"
+#include "top_directory.h"
 #include "../locks/truncation.h"
 #include "usage.h"
-#include "waiting.h"
 #include "../open_files/writing.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/base/minmax.h"
 #include "../../../src/client/handover.h"
 #include "../../../src/model/object.h"
-
-#define NO_DEADLINE_MS (1ull << 40)
 
 fuse_req_t request_take(struct request *r)
 {
@@ -68,23 +66,36 @@ static int errno_of(const struct request *r, int code)
 static void send_request(struct request *r, const struct fs_op *op);
 static void send_or_wait(struct request *r, struct fs_op *op);
 
-void request_resume(struct request *r)
-{
-	rfs_check(r->waiting_op != NULL);
-	waiting_leave_queue(r);
-	send_or_wait(r, r->waiting_op);
-}
-
-/* Like request_resume(), for a request that has been ready to be sent before, and so has its place among the others. */
+/* A change that has been ready to be sent before has its place among the others. Only a
+ * request for a lock may have to follow an UNLOCK that has begun meanwhile. */
 static void send_again(struct request *r)
 {
-	/* A request for a lock may have to follow an UNLOCK that has begun meanwhile. */
-	if (!r->is_change || fs_op_has(r->args.op.kind, FS_SETS_LOCK)) {
+	if (r->is_change && !fs_op_has(r->args.op.kind, FS_SETS_LOCK))
+		send_request(r, progress_of(r)->op);
+	else
+		send_or_wait(r, progress_of(r)->op);
+}
+
+void request_resume(struct request *r)
+{
+	const bool has_its_turn = r->waits_for == WAIT_SESSION || r->waits_for == WAIT_TOP_DIRECTORY;
+
+	progress_note_ready(r);
+	if (has_its_turn)
+		send_again(r);
+	else
+		send_or_wait(r, progress_of(r)->op);
+}
+
+/* Each request is resumed only once, because one that must wait again is appended to the queue. */
+void requests_resume_queue(struct mount *m, struct request **queue)
+{
+	struct request *r;
+	unsigned n;
+
+	DL_COUNT2(*queue, r, n, wait_next);
+	while (n-- > 0 && (r = *queue) != NULL && !m->closing)
 		request_resume(r);
-		return;
-	}
-	waiting_leave_queue(r);
-	send_request(r, r->waiting_op);
 }
 
 /* A truncation of inode `i` has ended with `code`. Continue the requests that waited for it, until
@@ -99,28 +110,19 @@ static void resume_after_truncation(struct inode *i, const struct file *f, uint6
 
 	rfs_check(i->n_users > 0);
 	while (i->truncation == NULL && (r = i->truncation_waiters) != NULL && !r->mount->closing) {
-		r->has_failed_with_truncation =
+		const bool fails =
 		        was_alone && code != 0 && !locks_is_own_unlock(r) &&
 		        (code != -ESTALE ||
 		         (lender != 0 ? !r->own && r->unique == lender : r->args.file == f)) &&
 		        (code != -EACCES || r->args.op.kind != FS_OP_UNLOCK);
-		if (r->has_failed_with_truncation)
+
+		if (fails) {
+			r->loss = LOSS_OF_TRUNCATION;
 			request_fail(r, code);
-		else
+		} else {
 			request_resume(r);
+		}
 	}
-}
-
-static void resume_waiters(struct inode *i)
-{
-	struct request *r;
-	unsigned n;
-
-	rfs_check(i->n_users > 0);
-	/* Resume each request only once: one that must wait again is appended to the queue. */
-	DL_COUNT2(i->waiters, r, n, wait_next);
-	while (n-- > 0 && (r = i->waiters) != NULL && !r->mount->closing)
-		request_resume(r);
 }
 
 void requests_resume_waiters(struct mount *m)
@@ -129,21 +131,10 @@ void requests_resume_waiters(struct mount *m)
 
 	HASH_ITER (hh, m->inodes.by_ino, i, next) {
 		i->n_users++;
-		resume_waiters(i);
+		requests_resume_queue(m, &i->waiters);
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
 	}
-}
-
-/* Each request is resumed only once, because one that must wait again is appended to the queue. */
-void requests_resume_outage_waiters(struct mount *m)
-{
-	struct request *r;
-	unsigned n;
-
-	DL_COUNT2(m->outage_waiters, r, n, wait_next);
-	while (n-- > 0 && (r = m->outage_waiters) != NULL && !m->closing && !client_is_resuming(m->client))
-		send_again(r);
 }
 
 /* ---- the end of a request ---- */
@@ -155,21 +146,29 @@ static void end_fsyncs(struct inode *i)
 	const struct fs_result ok = {0};
 
 	rfs_check(i->n_users > 0);
-	while (i->changes != NULL && i->changes->args.kind == REQUEST_FSYNC &&
-	       i->changes->waits_in == NULL)
+	while (i->changes != NULL && i->changes->waits_for == WAIT_CHANGES)
 		request_end(i->changes, &ok);
 }
 
 static void leave_lists(struct request *r)
 {
 	DL_DELETE(r->mount->requests, r);
-	waiting_leave_queue(r);
+	progress_note_end(r);
 	if (r->inode == NULL)
 		return;
 	if (r->listed_in != NULL)
 		DL_DELETE2(*r->listed_in, r, list_prev, list_next);
-	if (r->truncates)
+	if (r->truncates == TRUNCATES_ITSELF)
 		r->inode->truncation = NULL;
+}
+
+static void request_free(struct request *r)
+{
+	struct progress *p = progress_of(r);
+
+	p->magic = 0;
+	free(p->op);
+	free(p);
 }
 
 void request_end(struct request *r, const struct fs_result *res)
@@ -177,13 +176,14 @@ void request_end(struct request *r, const struct fs_result *res)
 	struct mount *m = r->mount;
 	struct inode *i = r->inode;
 	struct file *f = r->args.file;
-	bool truncates = r->truncates, was_alone = r->args.kind == REQUEST_TRUNCATION;
-	const uint64_t lender = r->token_lender;
+	const bool truncates = r->truncates == TRUNCATES_ITSELF;
+	const bool was_alone = r->args.kind == REQUEST_TRUNCATION;
+	const uint64_t lender = r->token.lender;
 	struct fs_result shown = *res;
 	int code;
 
 	stale_reads_note_end(r, res);
-	if (res->err == -ESTALE && r->args.kind != REQUEST_QUIET && !r->is_stale)
+	if (res->err == -ESTALE && r->args.kind != REQUEST_QUIET && !request_is_stale(r))
 		kernel_inodes_answer_removed(&m->kernel_inodes, &r->args.op,
 		                             (int64_t)m->shell->date_ns(m), &shown);
 	if (!optimistic_show_version(r, &shown)) {
@@ -202,7 +202,6 @@ void request_end(struct request *r, const struct fs_result *res)
 	if (code == 0 && fs_op_has(r->args.op.kind, FS_RETURNS_ATTR) && !shown.has_attr)
 		code = shown.err = RFS_EPROTO;
 
-	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
 	leave_lists(r);
 	failures_note_end(r, &shown);
 	timeouts_note_end(r, code);
@@ -229,15 +228,12 @@ void request_end(struct request *r, const struct fs_result *res)
 		request_reply_code(r, errno_of(r, code));
 	rfs_check(r->req == NULL); /* exactly one reply */
 	writing_note_end(r, res);
-	r->magic = 0;
-	free(r->new_name);
-	free(r->waiting_op);
-	free(r);
+	request_free(r);
 	if (i != NULL) {
 		if (truncates)
 			resume_after_truncation(i, f, lender, code, was_alone);
 		end_fsyncs(i);
-		resume_waiters(i);
+		requests_resume_queue(m, &i->waiters);
 		rfs_check(i->n_users > 0);
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
@@ -249,11 +245,12 @@ void request_end(struct request *r, const struct fs_result *res)
 void request_fail(struct request *r, int code)
 {
 	const struct fs_result res = {.err = code};
+	struct client_req *sent = progress_of(r)->sent;
 
-	if (r->sent != NULL && r->args.op.kind == FS_OP_LOCK)
-		client_abandon_lock(r->sent);
-	else if (r->sent != NULL)
-		client_cancel(r->sent);
+	if (sent != NULL && r->args.op.kind == FS_OP_LOCK)
+		client_abandon_lock(sent);
+	else if (sent != NULL)
+		client_cancel(sent);
 	request_end(r, &res);
 }
 
@@ -263,101 +260,39 @@ void requests_abandon(struct mount *m)
 		request_fail(m->requests, RFS_ESHUTDOWN);
 }
 
-/* ---- requests that cannot go to the cluster now: see detours.h ---- */
+/* ---- stale reads ---- */
 
 static void on_result(void *ctx, const struct fs_result *res);
 
 static void end_stale_read(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
-	struct fs_result answer = *res;
+	struct fs_result answer;
 
-	rfs_check(r->is_stale && r->sent == NULL);
 	m->shell->available.note_stale_answer(m);
 	m->source_is_silent = res->err == RFS_ENOQUORUM;
 	if (m->first_stale_index == 0)
 		m->first_stale_index = res->index;
-	if ((res->err == RFS_ENOQUORUM && outage_is_refusal(m)) || stale_reads_answer(r, &answer)) {
-		request_end(r, &answer);
-		return;
-	}
-	r->args.awaits_quorum = true;
-	r->is_stale = false;
-	send_again(r);
+	answer = stale_reads_answer(r, res);
+	request_end(r, &answer);
 }
 
-static void read_source(struct request *r, const struct fs_op *op)
+static void read_stale(struct request *r, const struct fs_op *op)
 {
 	struct mount *m = r->mount;
+	struct client_req *sent;
 	struct fs_result res;
 
-	waiting_keep_op(r, op);
-	r->sent = m->shell->available.read(m, op, detours_source_timeout_ms(r), &res, on_result, r);
-	if (r->sent == NULL)
+	r->source = SOURCE_STALE;
+	progress_keep_op(r, op);
+	sent = m->shell->available.read(m, op, stale_reads_timeout_ms(r), &res, on_result, r);
+	if (sent != NULL)
+		progress_note_sent(r, sent);
+	else
 		end_stale_read(r, &res);
 }
 
-static void await_quorum(struct request *r, const struct fs_op *op)
-{
-	r->has_awaited_quorum = true;
-	waiting_enter_queue(r, op, &r->mount->outage_waiters);
-	if (!waiting_has_no_deadline(r))
-		waiting_schedule_check(r, 0);
-}
-
-static void base_checked_done(struct request *r, const struct fs_result *res)
-{
-	detours_note_base(r->mount, r->args.op.ino, res);
-	requests_resume_outage_waiters(r->mount);
-}
-
-static void check_base(struct request *r, const struct fs_op *op)
-{
-	const struct request_args a = {
-	        .kind = REQUEST_QUIET,
-	        .op = {.kind = FS_OP_GETATTR, .ino = detours_find_target(r, op)},
-	        .done = base_checked_done,
-	        .handles_errors = true,
-	        .skips_cache = true,
-	        .awaits_quorum = true,
-	};
-
-	await_quorum(r, op);
-	request_start(r->mount, NULL, &a);
-}
-
-/* Returns false if the caller must handle `r` as usual. */
-static bool take_detour(struct request *r, const struct fs_op *op, enum detour detour)
-{
-	r->is_stale = detour == DETOUR_SOURCE;
-	switch (detour) {
-	case DETOUR_NONE: return false;
-	case DETOUR_SOURCE: read_source(r, op); break;
-	case DETOUR_AWAIT_ROOT:
-		waiting_enter_queue(r, op, &r->mount->root_waiters);
-		waiting_schedule_check(r, 0);
-		break;
-	case DETOUR_AWAIT_QUORUM: await_quorum(r, op); break;
-	case DETOUR_CHECK_BASE: check_base(r, op); break;
-	case DETOUR_SEND_AGAIN: send_again(r); break;
-	case DETOUR_NO_QUORUM: request_fail(r, RFS_ENOQUORUM); break;
-	case DETOUR_FILE_IS_STALE: request_fail(r, -ESTALE); break;
-	case DETOUR_WALK_AGAIN: request_fail(r, -ERESTART); break;
-	}
-	return true;
-}
-
 /* ---- sending ---- */
-
-static uint64_t extend_deadline(void *request)
-{
-	struct request *r = request;
-	const uint64_t more_ms = outage_request_left_ms(r);
-
-	if (more_ms != 0)
-		r->deadline_ms = mount_now_ms(r->mount) + more_ms;
-	return more_ms;
-}
 
 static bool can_need_name(const struct request *r)
 {
@@ -366,7 +301,7 @@ static bool can_need_name(const struct request *r)
 
 static bool has_invalid_inode(const struct request *r)
 {
-	return r->is_lost || lost_inodes_has_op(r->mount, &r->args.op) ||
+	return r->loss == LOSS_OF_STATE || lost_inodes_has_op(r->mount, &r->args.op) ||
 	       (r->inode != NULL && r->inode->has_lost_name_in_outage && can_need_name(r));
 }
 
@@ -390,15 +325,80 @@ static bool answer_without_leader(const struct request *r, const struct fs_op *o
 	return true;
 }
 
+/* Whether later messages may overtake `r` and its reply on a slow link. Through an open file that can also write, the
+ * reply to a later write could arrive before that to a read. */
+static bool is_bulk(const struct request *r, const struct fs_op *op)
+{
+	if (r->args.kind != REQUEST_ORDINARY || r->args.file == NULL || (op->flags & FS_F_FENCED) != 0)
+		return false;
+	return op->kind == FS_OP_WRITE ||
+	       (op->kind == FS_OP_READ && (r->args.file->flags & O_ACCMODE) == O_RDONLY);
+}
+
+static void submit_request(struct request *r, struct fs_op *op)
+{
+	struct mount *m = r->mount;
+	struct change_source source;
+	struct client_req *sent;
+
+	m->n_sent[op->kind % FS_OP_KINDS_END]++;
+	if (progress_of(r)->needs_name)
+		op->flags |= FS_F_NAMED;
+	local_ranges_ask_for_right(r, op);
+	sent = client_submit(m->client, op, timeouts_left_ms(r, mount_now_ms(m)), on_result, r);
+	progress_note_sent(r, sent);
+	client_allow_caching(sent);
+	if (is_bulk(r, op))
+		client_allow_passing(sent);
+	if (object_op_is_about_ranges(op) && local_ranges_owner_is_new(r))
+		client_set_has_no_locks(sent);
+	if (r->args.kind == REQUEST_OPTIMISTIC || op->kind == FS_OP_LOCK_TEST) /* even with read=local */
+		client_ask_leader(sent);
+	if (r->is_change && r->uid != REQUESTER_UNKNOWN)
+		client_set_uid(sent, r->uid);
+	if (commands_get_source(r, &source))
+		client_set_source(sent, &source);
+}
+
+static bool depends_on_locks(const struct request *r, const struct fs_op *op)
+{
+	return r->is_change || op->kind == FS_OP_LOCK_TEST || (op->flags & FS_F_FENCED) != 0;
+}
+
+static bool has_waited_under_lost_lock(const struct request *r)
+{
+	return r->is_change && r->token.use == TOKEN_NEVER && !fs_op_has(r->args.op.kind, FS_SETS_LOCK) &&
+	       locks_may_have_queued_under_lost_lock(r->mount, r->caller);
+}
+
+/* `op` is as the operation of the kernel has made it, and `fenced` also has the token of its lock. */
+static void send_to_cluster(struct request *r, const struct fs_op *op, struct fs_op *fenced)
+{
+	struct fs_result cached;
+
+	if (top_directory_holds_back(r)) {
+		progress_wait(r, op, WAIT_TOP_DIRECTORY);
+	} else if (depends_on_locks(r, op) && client_is_resuming(r->mount->client)) {
+		progress_wait(r, op, WAIT_SESSION);
+	} else if (has_waited_under_lost_lock(r)) {
+		failures_note_lost_lock(r);
+		r->loss = LOSS_OF_LOCK;
+		request_fail(r, RFS_ENOQUORUM);
+	} else if (r->is_change && r->args.ino != 0 && optimistic_is_holder(r)) {
+		request_fail(r, -ESTALE);
+	} else if (!r->args.skips_cache && answer_without_leader(r, op, &cached)) {
+		r->source = SOURCE_CACHE;
+		request_end(r, &cached);
+	} else {
+		submit_request(r, fenced);
+	}
+}
+
 static void send_request(struct request *r, const struct fs_op *op)
 {
-	uint64_t now = mount_now_ms(r->mount);
-	struct fs_op with_token = *op;
-	struct change_source source;
-	struct fs_result cached;
-	int rc = timeouts_is_overdue(r) ? RFS_ENOQUORUM : locks_add_token(r, &with_token);
+	struct fs_op fenced = *op;
+	int rc = timeouts_is_overdue(r) ? RFS_ENOQUORUM : locks_add_token(r, &fenced);
 
-	rfs_check(r->sent == NULL && r->waits_in == NULL);
 	rfs_check(op->kind != FS_OP_NONE);
 	if (has_invalid_inode(r))
 		rc = -ESTALE;
@@ -406,60 +406,85 @@ static void send_request(struct request *r, const struct fs_op *op)
 		request_fail(r, rc);
 		return;
 	}
-	if (take_detour(r, op, detours_choose(r, op)))
-		return;
-	if (r->is_change && r->args.ino != 0 && optimistic_is_holder(r)) {
-		request_fail(r, -ESTALE);
+	r->source = SOURCE_CLUSTER;
+	switch (stale_reads_route(r)) {
+	case AVAILABLE_CLUSTER: send_to_cluster(r, op, &fenced); break;
+	case AVAILABLE_SOURCE: read_stale(r, op); break;
+	case AVAILABLE_WAIT: progress_wait(r, op, WAIT_TOP_DIRECTORY); break;
+	case AVAILABLE_REFUSE: request_fail(r, RFS_ENOQUORUM); break;
+	}
+}
+
+/* ---- results ---- */
+
+/* What send_request() has added to a change depends on the time of sending. */
+static void retry_request(struct request *r, const struct fs_op *sent)
+{
+	struct fs_op op = *sent;
+
+	if (r->is_change && !fs_op_has(op.kind, FS_SETS_LOCK)) {
+		op.flags &= ~(uint32_t)(FS_F_FENCED | FS_F_LOCK_BYTES | FS_F_NAMED);
+		op.lock_owner = op.lock_token = op.lock_session = 0;
+	}
+	progress_keep_op(r, &op);
+	send_again(r); /* fails the request if its time is over */
+}
+
+/* A program may write to a removed file, as on a local disk. But one that has waited through an outage had no chance to
+ * notice that another host has rotated its log, and must learn that its data would be lost. */
+static void handle_nameless_file(struct request *r, const struct fs_op *sent)
+{
+	struct inode *i = r->inode;
+
+	progress_of(r)->needs_name = false;
+	if (!outage_has_delayed(r) || (i != NULL && i->kept)) {
+		if (i != NULL)
+			i->has_no_name = true;
+		retry_request(r, sent);
 		return;
 	}
-	r->is_cached = !r->args.skips_cache && answer_without_leader(r, op, &cached);
-	if (r->is_cached) {
-		request_end(r, &cached);
-		return;
-	}
-	if (mount_reads_available(r->mount) && !r->is_change)
-		waiting_keep_op(r, op); /* for requests_reroute() */
-	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
-	detours_add_flags(r, &with_token);
-	local_ranges_ask_for_right(r, &with_token);
-	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
-	client_allow_extending(r->sent, extend_deadline);
-	client_allow_caching(r->sent);
-	if (r->args.is_bulk && (with_token.flags & FS_F_FENCED) == 0)
-		client_allow_passing(r->sent);
-	if (object_op_is_about_ranges(op) && local_ranges_owner_is_new(r))
-		client_set_has_no_locks(r->sent);
-	if (r->args.needs_leader)
-		client_ask_leader(r->sent);
-	if (r->is_change && r->uid != REQUESTER_UNKNOWN)
-		client_set_uid(r->sent, r->uid);
-	if (commands_get_source(r, &source))
-		client_set_source(r->sent, &source);
-	if (r->args.kind == REQUEST_ROOT)
-		waiting_schedule_check(r, REQUEST_CHECK_EVERY_MS);
-	else if (mount_reads_available(r->mount) && !r->is_change && r->check_at_ms == 0)
-		waiting_schedule_check(r, TIMEOUTS_STANDSTILL_MS);
+	if (i != NULL)
+		i->has_lost_name_in_outage = true;
+	failures_note_reason(r, fs_op_name(r->args.op.kind),
+	                     "another host has removed or replaced the file while this call waited; the "
+	                     "change was not made; open the file again");
+	request_fail(r, -ESTALE);
+}
+
+/* Whether the source has answered, or will not. requests_reroute() may also have ended the read early. */
+static bool is_final_stale_result(struct request *r, const struct fs_result *res)
+{
+	return res->err != RFS_ENOQUORUM ||
+	       (r->mount->stale && (stale_reads_has_own_answer(r) || timeouts_is_overdue(r)));
+}
+
+static bool has_had_no_effect(const struct request *r, int code)
+{
+	if (r->is_change)
+		return code == RFS_ENOQUORUM || (code == RFS_ESESSION && locks_can_retry(r));
+	return code == RFS_ENOQUORUM && mount_reads_available(r->mount);
 }
 
 static void on_result(void *ctx, const struct fs_result *res)
 {
 	struct request *r = ctx;
-	const struct fs_op *sent;
-	enum detour detour;
+	const struct fs_op *sent = client_get_op(progress_of(r)->sent);
 
-	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
-	rfs_check(r->sent != NULL && r->waits_in == NULL);
-	sent = client_get_op(r->sent);
-	r->sent = NULL;
+	progress_note_ready(r);
 	/* A read's reply does not prove a quorum. */
 	if (mount_reads_available(r->mount) && r->is_change && res->index != 0)
 		r->mount->shell->available.note_answer(r->mount);
-	detour = detours_judge_result(r, sent, res);
-	if (detour == DETOUR_SOURCE)
+	if (request_is_stale(r) && is_final_stale_result(r, res))
 		end_stale_read(r, res);
-	else if (!take_detour(r, sent, detour))
+	else if (res->err == RFS_EPRECONDITION && (sent->flags & FS_F_NAMED) != 0)
+		handle_nameless_file(r, sent);
+	else if (has_had_no_effect(r, res->err))
+		retry_request(r, sent);
+	else
 		request_end(r, res);
 }
+
+/* ---- the order of requests ---- */
 
 /* Send the pending truncation of `f` alone. */
 static void start_truncation(struct mount *m, struct file *f)
@@ -475,17 +500,6 @@ static void start_truncation(struct mount *m, struct file *f)
 	request_start(m, NULL, &a);
 }
 
-/* Let request `r` wait for other requests. If its deadline passes, requests_check() ends it. */
-static void wait_for_others(struct request *r, const struct fs_op *op)
-{
-	uint64_t now = mount_now_ms(r->mount);
-
-	rfs_check(r->inode != NULL);
-	waiting_enter_queue(r, op, &r->inode->waiters);
-	if (!waiting_has_no_deadline(r) && r->check_at_ms == 0)
-		waiting_schedule_check(r, r->deadline_ms > now && !r->mount->stale ? r->deadline_ms - now : 0);
-}
-
 static bool waits_for_probe(const struct request *r)
 {
 	return r->args.kind == REQUEST_PAGES && r->mount->pages.all_revoked_ms != 0;
@@ -494,12 +508,9 @@ static bool waits_for_probe(const struct request *r)
 /* Returns false if no lock of a directory keeps `r` from being sent. */
 static bool stop_at_directory_lock(struct request *r, const struct fs_op *op)
 {
-	switch (directory_locks_judge(r)) {
+	switch (directory_locks_judge(r, &progress_of(r)->deadline_ms)) {
 	case DIRECTORY_GO: return false;
-	case DIRECTORY_WAIT:
-		waiting_enter_queue(r, op, &r->mount->directories.waiters);
-		waiting_schedule_check(r, 0);
-		break;
+	case DIRECTORY_WAIT: progress_wait(r, op, WAIT_DIRECTORY_LOCK); break;
 	case DIRECTORY_TAKEN:
 		failures_note_reason(r, fs_op_name(op->kind),
 		                     "the program has locked the directory, but another host holds that lock");
@@ -522,20 +533,20 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 
 	if (stop_at_directory_lock(r, op))
 		return;
-	if ((locks_must_wait(r) || optimistic_awaits_upgrade(r) || owned_must_wait(r) || waits_for_probe(r)) &&
-	    !detours_refuse(r)) {
-		wait_for_others(r, op);
+	if ((locks_must_wait(r) || owned_must_wait(r) || waits_for_probe(r)) &&
+	    (op->kind == FS_OP_NONE || stale_reads_route(r) != AVAILABLE_REFUSE)) {
+		progress_wait(r, op, WAIT_INODE);
 	} else if (r->inode != NULL && truncation_must_wait(r, op, &truncate_first)) {
-		waiting_enter_queue(r, op, &r->inode->truncation_waiters);
+		progress_wait(r, op, WAIT_TRUNCATION);
 		if (truncate_first != NULL)
 			start_truncation(r->mount, truncate_first);
 	} else if (op->kind != FS_OP_NONE) {
 		send_request(r, op);
-	} else if (r->args.awaits_quorum && detours_is_outage(r->mount)) {
-		(void)take_detour(r, op, detours_choose(r, op));
-	} else if (r->args.kind != REQUEST_FSYNC || r->inode == NULL || r->inode->changes == r) {
+	} else if (r->args.kind == REQUEST_FSYNC && r->inode != NULL && r->inode->changes != r) {
+		progress_wait(r, op, WAIT_CHANGES);
+	} else {
 		request_end(r, &ok);
-	} /* end_fsyncs() ends an fsync(2) that must wait for earlier changes */
+	}
 }
 
 /* ---- the start of a request ---- */
@@ -551,10 +562,10 @@ static uid_t find_user(fuse_req_t req, const struct request_args *a)
 static struct request *request_new(struct mount *m, fuse_req_t req, const struct request_args *a)
 {
 	struct fs_place places[FS_OP_PLACES_MAX] = {0};
-	struct request *r = mem_zalloc(sizeof(*r));
-	uint64_t timeout_ms = a->timeout_ms != 0 ? a->timeout_ms : m->options->timeout_ms;
+	struct progress *p = mem_zalloc(sizeof(*p));
+	struct request *r = &p->request;
 
-	RFS_MAGIC_SET(r, REQUEST_MAGIC);
+	RFS_MAGIC_SET(p, PROGRESS_MAGIC);
 	r->mount = m;
 	r->req = req;
 	r->unique = req == m->messages.taken_req ? m->messages.taken_unique : m->messages.current;
@@ -568,13 +579,9 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 	r->parent = places[0].dir;
 	r->is_change = fs_op_is_write(a->op.kind);
 	r->began_ms = mount_now_ms(m);
-	r->deadline_ms = r->began_ms + (waiting_has_no_deadline(r) ? NO_DEADLINE_MS : timeout_ms);
 	if (places[0].name.len > 0 && places[0].name.len <= FS_NAME_BYTES_MAX)
 		memcpy(r->name, places[0].name.p, places[0].name.len);
-	if (a->op.kind == FS_OP_RENAME && mount_reads_available(m))
-		r->new_name = mem_printf("%.*s", (int)places[1].name.len, places[1].name.p);
-	if (!waiting_has_no_deadline(r))
-		timeouts_shorten_deadline(r);
+	timeouts_set_deadline(r);
 	DL_APPEND(m->requests, r);
 	return r;
 }
@@ -591,39 +598,73 @@ static struct request **find_list(const struct request *r)
 	               : NULL;
 }
 
+struct saved_request request_describe(const struct request *r)
+{
+	const struct repeated_call *call = repeated_calls_find(&r->mount->repeated_calls, r->caller);
+	const uint64_t now = mount_now_ms(r->mount);
+	const struct fs_op *op = &r->args.op;
+
+	return (struct saved_request){
+	        .op_kind = op->kind,
+	        .handle = r->own && r->args.file != NULL ? r->args.file->handle : 0,
+	        .left_ms = timeouts_left_ms(r, now),
+	        .waited_ms = now - r->began_ms,
+	        .close_errno = (uint32_t)r->args.close_errno,
+	        .write_offset = op->kind == FS_OP_WRITE ? op->write.offset : 0,
+	        .change = progress_has_sent_change(r) ? client_change_number(progress_of(r)->sent) : 0,
+	        .uid = r->uid,
+	        .interrupted = r->interrupted,
+	        .truncates = r->truncates == TRUNCATES_ITSELF,
+	        .needs_truncation = r->truncates != TRUNCATES_NOTHING,
+	        .has_token = r->token.use == TOKEN_CARRIED,
+	        .token = r->token,
+	        .unlocked_at = r->unlocked_at,
+	        .command = r->command,
+	        .extends_command = r->extends_command,
+	        .needs_name = progress_of(r)->needs_name,
+	        .is_repetition = call != NULL && call->awaits_step,
+	};
+}
+
 /* The previous process of the mount had started `r`. If it had sent the change, wait for the result
  * of that change, and return true. */
 static bool continue_saved_request(struct request *r, const struct saved_request *s)
 {
-	rfs_check(r->sent == NULL && !r->truncates);
+	struct mount *m = r->mount;
+	struct progress *p = progress_of(r);
+	struct client_req *sent;
+
 	if (s->op_kind != r->args.op.kind)
 		return false;
-	r->deadline_ms = mount_now_ms(r->mount) + s->left_ms;
+	/* The options of the two processes may differ. */
+	if (p->deadline_ms != PROGRESS_NO_DEADLINE)
+		p->deadline_ms = min_u64(p->deadline_ms, mount_now_ms(m) + s->left_ms);
 	r->began_ms -= min_u64(s->waited_ms, r->began_ms);
-	r->is_repetition |= s->r.is_repetition;
-	r->needs_name |= s->r.needs_name; /* the file may have lost its name since the call began */
-	if (s->change != 0)
-		r->sent = client_adopt_change(r->mount->client, s->change, on_result, r);
-	if (r->sent == NULL)
+	p->needs_name |= s->needs_name; /* the file may have lost its name since the call began */
+	if (s->is_repetition && r->caller > 0)
+		repeated_calls_add(&m->repeated_calls, r->caller, mount_now_ms(m))->awaits_step = true;
+	sent = s->change != 0 ? client_adopt_change(m->client, s->change, on_result, r) : NULL;
+	if (sent == NULL)
 		return false;
-	client_allow_extending(r->sent, extend_deadline);
-	r->truncates = s->r.truncates && r->inode != NULL;
-	r->needs_truncation = s->r.needs_truncation;
-	r->has_token = r->had_token = s->r.has_token;
-	r->token_of_bytes = s->r.token_of_bytes;
-	r->token_owner = s->r.token_owner;
-	r->token_lender = s->r.token_lender;
-	r->unlocked_at = s->r.unlocked_at;
-	if (r->truncates)
+	progress_note_sent(r, sent);
+	if (options_waits_for_ever(m->options) && !progress_never_times_out(r))
+		client_take_over(sent, timeouts_left_ms(r, mount_now_ms(m)), r);
+	r->token = s->token;
+	r->token.use = s->has_token ? TOKEN_CARRIED : TOKEN_NEVER;
+	r->unlocked_at = s->unlocked_at;
+	r->truncates = s->needs_truncation ? TRUNCATES_BEFORE : TRUNCATES_NOTHING;
+	if (s->truncates && r->inode != NULL) {
+		r->truncates = TRUNCATES_ITSELF;
 		r->inode->truncation = r;
+	}
 	return true;
 }
 
 static void find_command(struct request *r, const struct saved_request *s)
 {
-	if (s != NULL && s->op_kind == r->args.op.kind && s->r.command.owner != 0) {
-		r->command = s->r.command;
-		r->extends_command = s->r.extends_command;
+	if (s != NULL && s->op_kind == r->args.op.kind && s->command.owner != 0) {
+		r->command = s->command;
+		r->extends_command = s->extends_command;
 	} else {
 		commands_note_start(r);
 	}
@@ -665,18 +706,16 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		r->inode->n_users++; /* until the request has ended */
 	if (r->inode != NULL && req != NULL && op.kind == FS_OP_LOCK)
 		requester_adopt_files(req, r->inode);
-	r->needs_name = can_need_name(r) && (r->inode == NULL || !(r->inode->kept || r->inode->has_no_name));
-	if (!r->own)
-		stale_paths_note_start(r);
+	progress_of(r)->needs_name = can_need_name(r) && (r->inode == NULL || !(r->inode->kept || r->inode->has_no_name));
 	find_command(r, saved);
 	r->listed_in = find_list(r);
 	if (r->listed_in != NULL)
 		DL_APPEND2(*r->listed_in, r, list_prev, list_next);
-	waiting_watch_signals(r);
+	progress_watch_signals(r);
 	if (refusal != 0)
 		request_fail(r, refusal);
 	else if (a->pause_ms != 0)
-		waiting_schedule_check(r, a->pause_ms);
+		progress_wait(r, &op, WAIT_PAUSE);
 	else if (saved == NULL || !continue_saved_request(r, saved))
 		send_or_wait(r, &op);
 }

@@ -1,5 +1,5 @@
 /* Requests to the cluster. Each request is started, may have to wait for other requests, is sent,
- * and ends. When it ends, the kernel gets exactly one reply. See also mount_state.h. */
+ * and ends. When it ends, the kernel gets exactly one reply. See also request_state.h. */
 #ifndef RFS_FUSE_REQUEST_H
 #define RFS_FUSE_REQUEST_H
 
@@ -19,10 +19,13 @@ void request_fail(struct request *r, int code);
 
 /* Take `r` out of its queue, and send it unless it must wait again. */
 void request_resume(struct request *r);
-/* Let each request that waits for the end of an outage check again whether it must wait. */
-void requests_resume_outage_waiters(struct mount *m);
+/* The same for each request in `queue`. */
+void requests_resume_queue(struct mount *m, struct request **queue);
 /* Let each request that waits in the queue of an inode check again whether it must wait. */
 void requests_resume_waiters(struct mount *m);
+
+/* Describe `r` for the next process of the mount. The caller adds its message or its operation. */
+struct saved_request request_describe(const struct request *r);
 
 /* End all requests (ENOTCONN). */
 void requests_abandon(struct mount *m);

@@ -5,13 +5,45 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "outage.h"
-#include "../open_files/handle.h"
+#include "progress.h"
+#include "timeouts.h"
 #include "../locks/local_ranges.h"
 #include "../locks/locks.h"
 #include "../locks/optimistic_locks.h"
 #include "../../../src/base/minmax.h"
 #include "../../../src/model/object.h"
 #include "../../../src/model/op_table.h"
+
+#define OWN_ANSWER_AFTER_MS 100u /* see stale_reads_has_own_answer() */
+#define OWN_ANSWER_AGAIN_MS 3u
+
+/* ---- asking ---- */
+
+/* Requests without a deadline wait for a quorum, unless an optimistic lock can answer them. */
+static bool waits_for_quorum(const struct request *r)
+{
+	return progress_never_times_out(r) && ((r->args.op.flags & FS_F_LOCK_SHARED) == 0 ||
+	                                       locks_owner_has_exclusive(r->inode, &r->args.op));
+}
+
+enum available_route stale_reads_route(const struct request *r)
+{
+	if (!mount_reads_available(r->mount) || waits_for_quorum(r))
+		return AVAILABLE_CLUSTER;
+	if (r->mount->stale && r->args.op.kind == FS_OP_LOCK_TEST && r->args.kind != REQUEST_OPTIMISTIC)
+		return AVAILABLE_REFUSE;
+	return r->mount->shell->available.route(r->mount, &r->args.op);
+}
+
+/* The node on this host may be down too. */
+uint64_t stale_reads_timeout_ms(const struct request *r)
+{
+	const uint64_t left_ms = timeouts_left_ms(r, mount_now_ms(r->mount));
+
+	if (left_ms <= OWN_ANSWER_AFTER_MS || !stale_reads_has_own_answer(r))
+		return left_ms;
+	return r->mount->source_is_silent ? OWN_ANSWER_AGAIN_MS : OWN_ANSWER_AFTER_MS;
+}
 
 /* ---- answering ---- */
 
@@ -33,7 +65,7 @@ static bool is_too_old(const struct mount *m, uint64_t object, const struct fs_r
 	return reach_of(res) < seen_files_version(&m->seen, object);
 }
 
-/* A directory is a part of many paths, so its attributes never wait. */
+/* A directory is a part of many paths, so even old attributes of it are used. */
 static bool answer_attributes(const struct mount *m, uint64_t ino, struct fs_result *res)
 {
 	const struct seen_file *seen = seen_files_find(&m->seen, object_of_inode(ino));
@@ -89,10 +121,10 @@ static bool answer_contents(const struct request *r, const struct fs_op *op, str
 		*res = cached;
 		return true;
 	}
-	return !is_old && (seen == NULL || !seen->has_contents);
+	return !is_old;
 }
 
-/* The kernel reads the other extended attributes for each path and each write. */
+/* The kernel reads the other extended attributes for each path. */
 static bool reads_contents(const struct fs_op *op)
 {
 	static const char user[] = "user.";
@@ -115,13 +147,14 @@ static bool is_older_than_lock(const struct request *r, const struct fs_op *op,
 	       !optimistic_is_holder(r);
 }
 
-bool stale_reads_answer(const struct request *r, struct fs_result *res)
+/* Returns false if no state on this host is new enough. */
+static bool choose_answer(const struct request *r, struct fs_result *res)
 {
-	const struct fs_op *op = r->waiting_op;
+	const struct fs_op *op = progress_of(r)->op;
 	const uint64_t source_index = res->index;
 	bool has_answer = true;
 
-	rfs_check(r->is_stale && op != NULL);
+	rfs_check(request_is_stale(r) && op != NULL);
 	if (res->err == -EACCES || r->args.kind == REQUEST_QUIET)
 		return true;
 	if (res->err == RFS_EPRECONDITION) /* the source does not know the reader's lock */
@@ -134,114 +167,39 @@ bool stale_reads_answer(const struct request *r, struct fs_result *res)
 		has_answer = answer_attributes(r->mount, op->ino, res);
 	else if (reads_contents(op))
 		has_answer = answer_contents(r, op, res);
-	if (local_ranges_hide(r, res)) /* after the outage, the lock may turn out to be valid */
-		return false;
-	return has_answer && !(is_missing(res) && outage_read_serves_change(r));
+	return has_answer && !local_ranges_hide(r, res);
+}
+
+struct fs_result stale_reads_answer(const struct request *r, const struct fs_result *res)
+{
+	struct fs_result answer = *res;
+
+	if (is_missing(res) && outage_is_refusal(r->mount))
+		return (struct fs_result){.err = -EACCES};
+	return choose_answer(r, &answer) ? answer : (struct fs_result){.err = RFS_ENOQUORUM};
 }
 
 bool stale_reads_has_own_answer(const struct request *r)
 {
-	struct fs_result res = {.err = RFS_ENOQUORUM};
-
-	return stale_reads_answer(r, &res) && !is_missing(&res);
+	return stale_reads_answer(r, &(struct fs_result){.err = RFS_ENOQUORUM}).err != RFS_ENOQUORUM;
 }
 
 /* ---- remembering ---- */
 
-/* Whether a stale lookup has led to a file that another host has removed or replaced. */
-static bool has_read_removed_file(const struct request *r, const struct fs_result *res)
-{
-	const struct file *f = r->args.file;
-
-	return f != NULL && f->has_stale_name && res->attr.nlink == 0 && !f->inode->kept;
-}
-
-static void note_base(const struct request *r, const struct fs_op *op, const struct fs_result *res)
-{
-	struct mount *m = r->mount;
-	const struct stale_base *base;
-	const struct seen_file *name;
-
-	if (res->err != 0 || !res->has_attr)
-		return;
-	if (op->kind == FS_OP_READ && has_read_removed_file(r, res)) {
-		stale_bases_add(&m->stale_bases, res->attr.ino, STALE_BASE_NO_VERSION);
-		return;
-	}
-	if (op->kind == FS_OP_READ && r->is_stale) {
-		stale_bases_add(&m->stale_bases, res->attr.ino, stale_base_version_of(&res->attr));
-		return;
-	}
-	if (m->stale_bases.by_ino == NULL)
-		return;
-	base = stale_bases_find(&m->stale_bases, res->attr.ino);
-	if (op->kind == FS_OP_LOOKUP) {
-		name = seen_files_find(&m->seen, object_of_name(op->entry.parent, op->entry.name));
-		stale_bases_note_replaced(&m->stale_bases, name != NULL ? name->attr.ino : 0,
-		                          res->attr.ino);
-	} else if (op->kind == FS_OP_READ ||
-	           (r->is_change && base != NULL && base->state != STALE_BASE_OUTDATED)) {
-		/* After a change that was sent before the outage, another version would prove nothing. */
-		stale_bases_remove(&m->stale_bases, res->attr.ino);
-	}
-}
-
-static bool is_in_change(const struct request *r)
-{
-	const struct mount_processes *ask = r->mount->shell->processes;
-
-	return ask->is_changing != NULL && ask->is_changing(r->mount, r->caller);
-}
-
-/* Whether a call that changes a file has met contents under the name, without having created them. */
-static bool meets_other_file(const struct request *r, const struct fs_result *res)
-{
-	if (res->err != 0 || res->attr.size == 0)
-		return false;
-	return r->args.op.kind == FS_OP_LOOKUP
-	               ? is_in_change(r)
-	               : r->args.op.kind == FS_OP_MKNOD && res->attr.version != res->index;
-}
-
-/* A program that finds no file may write a default. That must not overwrite a file that another host has created. */
-static void note_absence(const struct request *r, const struct fs_op *op,
-                         const struct fs_result *res)
-{
-	struct stale_bases *bases = &r->mount->stale_bases;
-	struct fs_place places[FS_OP_PLACES_MAX];
-	size_t n;
-
-	if ((!r->is_stale && bases->by_ino == NULL) || (res->err != 0 && res->err != -ENOENT))
-		return;
-	for (n = r->own ? 0 : fs_op_places(op, places); n > 0; n--) {
-		const uint64_t name = object_of_name(places[n - 1].dir, places[n - 1].name);
-
-		if (!r->is_stale) {
-			if (stale_bases_find(bases, name) != NULL && meets_other_file(r, res))
-				stale_bases_note_replaced(bases, name, res->attr.ino);
-			stale_bases_remove(bases, name);
-		} else if (res->err != 0 && HASH_COUNT(bases->by_ino) < SEEN_FILES_MAX &&
-		           !is_in_change(r)) {
-			stale_bases_add(bases, name, STALE_BASE_NO_VERSION);
-		}
-	}
-}
-
 void stale_reads_note_end(const struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
-	struct fs_result dated = *res;
-	struct fs_op op = r->args.op;
+	struct fs_result dated;
+	struct fs_op op;
 
-	if (!mount_reads_available(m) || op.at != 0 || r->is_lost || request_is_barrier(r))
+	if (!mount_reads_available(m) || r->args.op.at != 0 || r->loss == LOSS_OF_STATE ||
+	    request_is_barrier(r))
 		return;
-	/* The names in r->args.op are no longer valid. */
-	op.entry.name = op.create.name = fs_str_of(r->name);
-	op.entry.new_name = fs_str_of(r->new_name != NULL ? r->new_name : "");
+	dated = *res;
+	op = r->args.op;
+	op.entry.name = fs_str_of(r->name); /* the name in r->args.op is no longer valid */
 	view_op(&m->view, &op);
-	if (r->is_cached) /* the cache is current */
+	if (r->source == SOURCE_CACHE) /* the cache is current */
 		dated.index = client_seen(m->client).pos.index;
-	note_absence(r, &op, &dated);
-	note_base(r, &op, &dated);
 	seen_files_note(&m->seen, &op, &dated);
 }

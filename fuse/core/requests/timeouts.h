@@ -1,4 +1,4 @@
-/* Decides how long a request may wait if the previous request of its thread has just timed out.
+/* Gives requests their deadlines on a mount with -o timeout= or -o read=available. On other mounts they have none.
  *
  * A system call should wait for the time of -o timeout= only once. But in three cases, the kernel continues the call
  * after a request has timed out. The call's next request may then wait only for a moment:
@@ -16,8 +16,8 @@
 
 #include "../state/mount_state.h"
 
-/* Shorten the deadline of the new request `r` if the previous request of its thread has just timed out. */
-void timeouts_shorten_deadline(struct request *r);
+/* Call this for each new request. */
+void timeouts_set_deadline(struct request *r);
 /* Call this when `r` ends with `code`. If that is a timeout, it is remembered, so that the thread's next request can
  * wait less. */
 void timeouts_note_end(const struct request *r, int code);
@@ -31,7 +31,7 @@ bool timeouts_has_answered(const struct mount *m, pid_t tid, uint64_t ino);
 /* With -o read=available, the mount switches to stale reads after the time of -o patience=. That time excludes
  * *standstills*, in which this process did not run, for example because it was stopped. The timeout of a read must
  * exclude them too, or the read would fail before the mount switches. A waiting read is checked regularly
- * (request.check_at_ms). If a check is late by at least this much, the delay is treated as a standstill. */
+ * (progress.check_at_ms). If a check is late by at least this much, the delay is treated as a standstill. */
 #define TIMEOUTS_STANDSTILL_MS 100u
 /* If this process has just resumed after a standstill (see above), extend the deadline of the read `r` by its
  * length. */
@@ -41,8 +41,7 @@ void timeouts_skip_standstill(struct request *r);
 uint64_t timeouts_left_ms(const struct request *r, uint64_t now);
 
 /* Whether the request `r`, which has not been sent yet, has missed its deadline. As for a request that was sent, the
- * deadline is extended while the cluster is slow but still making progress (client_opts.timeouts), and for a patient
- * request (outage.h). */
+ * deadline is extended while the cluster is slow but still making progress (client_opts.timeouts). */
 bool timeouts_is_overdue(struct request *r);
 
 #endif

@@ -147,7 +147,7 @@ static bool passes_directory(const struct request *r, const struct fs_result *re
 void usage_note_end(const struct request *r, const struct fs_result *res)
 {
 	const struct fs_op *op = &r->args.op;
-	const bool was_at_node = !r->is_cached && !r->is_stale && res->index != 0;
+	const bool was_at_node = r->source == SOURCE_CLUSTER && res->index != 0;
 	struct activity_counts counts = {.of[ACTIVITY_WAIT_MS] = waited_ms(r)};
 
 	if (r->is_change && was_at_node) {

@@ -39,7 +39,6 @@ struct inode {
 	bool kept;               /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
 	bool has_no_name;        /* another host has removed it */
 	bool has_lost_name_in_outage; /* and a change was waiting meanwhile: all changes fail */
-	bool is_upgrading;            /* see lock_upgrades.h */
 	bool may_be_owned;       /* a process has set user.raft.owner since the inode was opened */
 	uint32_t owning_uid;     /* the user of that process */
 	struct file *files;      /* that have it open */

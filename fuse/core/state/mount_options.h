@@ -46,12 +46,12 @@ struct mount_options {
 	enum log_level level;
 	bool level_given; /* --log-level */
 
-	uint64_t timeout_ms; /* -o timeout=: how long a request may wait for the cluster */
+	/* -o timeout=, or its default: how long the start of raftfs may take, and a request unless
+	 * options_waits_for_ever(). */
+	uint64_t timeout_ms;
 	/* The user gave -o timeout=. The timeout then applies even while a slow link is transferring data. */
 	bool has_timeout;
-	/* For how long changes wait in an outage (requests/outage.h). -o timeout= sets this too. */
-	uint64_t outage_ms;
-	bool hard; /* -o hard: they wait for ever */
+	bool hard; /* -o hard: requests ignore -o timeout= */
 	bool allow_other;
 	/* The kernel checks the modes of files (FUSE's default_permissions). */
 	bool check_permission;
@@ -101,6 +101,12 @@ struct mount_options {
 static inline bool options_need_lease(const struct mount_options *o)
 {
 	return o->cache_bytes > 0 && o->read != READ_LOCAL;
+}
+
+/* Whether each call waits until the cluster answers. */
+static inline bool options_waits_for_ever(const struct mount_options *o)
+{
+	return o->read != READ_AVAILABLE && (o->hard || !o->has_timeout);
 }
 
 extern const char *const options_read_modes[]; /* the name of each enum read_mode */

@@ -3,8 +3,9 @@
 
 #include <stdlib.h>
 #include "../../../src/base/mem.h"
+#include "../../../src/base/minmax.h"
 
-static struct repeated_call *find_call(const struct repeated_calls *t, pid_t tid)
+struct repeated_call *repeated_calls_find(const struct repeated_calls *t, pid_t tid)
 {
 	struct repeated_call *c;
 
@@ -12,39 +13,42 @@ static struct repeated_call *find_call(const struct repeated_calls *t, pid_t tid
 	return c;
 }
 
-const struct repeated_call *repeated_calls_find(const struct repeated_calls *t, pid_t tid)
+void repeated_calls_remove(struct repeated_calls *t, pid_t tid)
 {
-	return find_call(t, tid);
-}
-
-void repeated_calls_note_timeout(struct repeated_calls *t, pid_t tid, uint64_t now_ms)
-{
-	struct repeated_call *c = find_call(t, tid);
-
-	if (c != NULL)
-		c->timed_out_ms = now_ms;
-}
-
-bool repeated_calls_take(struct repeated_calls *t, pid_t tid)
-{
-	struct repeated_call *c = find_call(t, tid);
+	struct repeated_call *c = repeated_calls_find(t, tid);
 
 	if (c == NULL)
-		return false;
+		return;
 	HASH_DEL(t->by_tid, c);
 	free(c);
-	return true;
 }
 
-void repeated_calls_add(struct repeated_calls *t, pid_t tid, uint64_t now_ms)
+static void remove_old_calls(struct repeated_calls *t, uint64_t now_ms)
 {
-	struct repeated_call *c = mem_zalloc(sizeof(*c));
+	while (t->by_tid != NULL &&
+	       now_ms >= max_u64(t->by_tid->began_ms, t->last_wait_ms) + REPEATED_CALLS_KEPT_MS)
+		repeated_calls_remove(t, t->by_tid->tid);
+}
 
-	if (!repeated_calls_take(t, tid) && HASH_COUNT(t->by_tid) == REPEATED_CALLS_MAX)
-		(void)repeated_calls_take(t, t->by_tid->tid);
+struct repeated_call *repeated_calls_add(struct repeated_calls *t, pid_t tid, uint64_t now_ms)
+{
+	struct repeated_call *c = repeated_calls_find(t, tid);
+
+	if (c != NULL)
+		HASH_DEL(t->by_tid, c);
+	else
+		c = mem_zalloc(sizeof(*c));
+	remove_old_calls(t, now_ms);
 	c->tid = tid;
 	c->began_ms = now_ms;
 	HASH_ADD(hh, t->by_tid, tid, sizeof(c->tid), c);
+	return c;
+}
+
+void repeated_calls_note_wait(struct repeated_calls *t, uint64_t now_ms)
+{
+	remove_old_calls(t, now_ms);
+	t->last_wait_ms = now_ms;
 }
 
 void repeated_calls_save(const struct repeated_calls *t, struct buf *out)
@@ -59,11 +63,11 @@ void repeated_calls_load(struct repeated_calls *t, struct reader *in, uint64_t n
 	uint64_t tid;
 
 	while (reader_left(in) > 0 && (tid = reader_varint(in)) != 0)
-		repeated_calls_add(t, (pid_t)tid, now_ms);
+		(void)repeated_calls_add(t, (pid_t)tid, now_ms);
 }
 
 void repeated_calls_clear(struct repeated_calls *t)
 {
 	while (t->by_tid != NULL)
-		(void)repeated_calls_take(t, t->by_tid->tid);
+		repeated_calls_remove(t, t->by_tid->tid);
 }

@@ -1,5 +1,6 @@
-/* The threads whose system call the kernel is repeating, because the mount has answered ESTALE during an outage
- * (requests/stale_paths.h). The kernel does that only once, so the mount must recognize the repetition. */
+/* The threads that have got ESTALE lately. The kernel then repeats the system call, but only once, so such a thread must
+ * not get that error again just to wait elsewhere (requests/outage.h). The mount cannot tell when the call has ended. An
+ * entry that stays too long only lets the thread wait where it is. */
 #ifndef RFS_FUSE_REPEATED_CALLS_H
 #define RFS_FUSE_REPEATED_CALLS_H
 
@@ -7,29 +8,31 @@
 #include "../../../src/base/buf.h"
 #include "../../../src/base/hash.h"
 
-/* A repetition can end without a change, and then leaves its entry behind. Beyond this number, the oldest one goes. */
-#define REPEATED_CALLS_MAX 65536u
+/* An entry is dropped when for this long its thread has got no ESTALE, and no call has waited. The thread may be queued
+ * in the kernel behind any waiting call. */
+#define REPEATED_CALLS_KEPT_MS 5000u
 
 struct repeated_call {
 	pid_t tid;
 	uint64_t began_ms;
-	uint64_t timed_out_ms; /* when it stopped waiting at a step of its path; 0: it has not */
+	bool awaits_step; /* the thread's next request is the first step of its path, and must wait there */
 	UT_hash_handle hh;
 };
 
 /* All zeros is an empty table. */
 struct repeated_calls {
-	struct repeated_call *by_tid;
+	struct repeated_call *by_tid; /* the oldest first */
+	uint64_t last_wait_ms;        /* when a call was last seen to wait for a quorum; 0: never */
 };
 
-void repeated_calls_add(struct repeated_calls *t, pid_t tid, uint64_t now_ms);
-const struct repeated_call *repeated_calls_find(const struct repeated_calls *t,
-                                                pid_t tid); /* NULL: none */
-void repeated_calls_note_timeout(struct repeated_calls *t, pid_t tid, uint64_t now_ms);
-/* Remove the thread's entry. Returns false if it had none. */
-bool repeated_calls_take(struct repeated_calls *t, pid_t tid);
+/* Returns the thread's entry, which begins now. */
+struct repeated_call *repeated_calls_add(struct repeated_calls *t, pid_t tid, uint64_t now_ms);
+struct repeated_call *repeated_calls_find(const struct repeated_calls *t, pid_t tid); /* NULL: none */
+void repeated_calls_remove(struct repeated_calls *t, pid_t tid);
+/* Call this regularly while any call waits for a quorum. */
+void repeated_calls_note_wait(struct repeated_calls *t, uint64_t now_ms);
 
-/* For a handover. A repetition that has already begun is not in the table; its request has `is_repetition`. */
+/* For a handover. `awaits_step` travels with the thread's request. */
 void repeated_calls_save(const struct repeated_calls *t, struct buf *out);
 void repeated_calls_load(struct repeated_calls *t, struct reader *in, uint64_t now_ms);
 void repeated_calls_clear(struct repeated_calls *t);

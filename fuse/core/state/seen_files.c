@@ -7,7 +7,6 @@
 #include "../../../src/base/mem.h"
 #include "../../../src/base/minmax.h"
 #include "../../../src/model/object.h"
-#include "../../../src/model/op_table.h"
 
 /* ---- the table ---- */
 
@@ -80,8 +79,7 @@ static bool is_older_than_evicted(const struct seen_files *t, uint64_t object, u
 	return find_entry(t, object) == NULL && index < seen_files_version(t, object);
 }
 
-static void note_attributes(struct seen_files *t, const struct fs_op *op,
-                            const struct fs_result *res)
+static void note_attributes(struct seen_files *t, const struct fs_result *res)
 {
 	const uint64_t object = object_of_inode(res->attr.ino);
 	struct seen_file *e;
@@ -89,8 +87,6 @@ static void note_attributes(struct seen_files *t, const struct fs_op *op,
 	if (is_older_than_evicted(t, object, max_u64(res->index, res->attr.version)))
 		return;
 	e = update_entry(t, object, res->attr.version);
-	e->has_contents |= op->kind == FS_OP_READ || fs_op_changes_contents(op);
-	e->is_written_here |= fs_op_is_write(op->kind);
 	if (e->has_attr && res->attr.version < e->attr.version)
 		return;
 	e->attr = res->attr;
@@ -98,8 +94,8 @@ static void note_attributes(struct seen_files *t, const struct fs_op *op,
 	e->index = max_u64(e->index, res->index);
 }
 
-/* `ino` is NULL if the mount knows only that the name has changed. */
-static void note_name(struct seen_files *t, uint64_t object, const uint64_t *ino, uint64_t version,
+/* `ino` is 0 if the name is absent. */
+static void note_name(struct seen_files *t, uint64_t object, uint64_t ino, uint64_t version,
                       uint64_t index)
 {
 	struct seen_file *e;
@@ -110,32 +106,8 @@ static void note_name(struct seen_files *t, uint64_t object, const uint64_t *ino
 	if (index < e->index)
 		return;
 	e->index = index;
-	e->has_attr = ino != NULL;
-	e->attr.ino = ino != NULL ? *ino : 0;
-}
-
-static void note_changed_names(struct seen_files *t, const struct fs_op *op,
-                               const struct fs_result *res)
-{
-	struct object_name names[OBJECT_NAMES_MAX];
-	struct fs_place places[FS_OP_PLACES_MAX];
-	const size_t n_known = object_names_after(op, res, names), n = fs_op_places(op, places);
-	const bool has_found_file = op->kind == FS_OP_MKNOD && res->attr.version != res->index;
-	const uint64_t version = has_found_file ? res->attr.version : res->index;
-
-	if (op->kind == FS_OP_MKNOD && n_known == 0) /* a file without a name */
-		return;
-	for (size_t i = 0; i < n; i++) {
-		note_name(t, object_of_name(places[i].dir, places[i].name),
-		          i < n_known ? &names[i].ino : NULL, version, res->index);
-		if (!has_found_file)
-			(void)update_entry(t, object_of_inode(places[i].dir), version);
-	}
-}
-
-static void note_exclusive_lock(struct seen_files *t, uint64_t object)
-{
-	update_entry(t, object, seen_files_version(t, object))->is_written_here = true;
+	e->has_attr = true;
+	e->attr.ino = ino;
 }
 
 void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct fs_result *res)
@@ -143,18 +115,10 @@ void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct 
 	const uint64_t found = res->err == 0 ? res->attr.ino : 0;
 
 	if (op->kind == FS_OP_LOOKUP && (res->err == 0 || res->err == -ENOENT))
-		note_name(t, object_of_name(op->entry.parent, op->entry.name), &found,
+		note_name(t, object_of_name(op->entry.parent, op->entry.name), found,
 		          found != 0 ? res->attr.version : 0, res->index);
-	if (res->err != 0)
-		return;
-	if (res->has_attr)
-		note_attributes(t, op, res);
-	if (op->kind == FS_OP_LOCK && (op->flags & FS_F_LOCK_SHARED) == 0)
-		note_exclusive_lock(t, object_of_inode(op->ino));
-	else if (op->kind == FS_OP_SETXATTR || op->kind == FS_OP_REMOVEXATTR)
-		(void)update_entry(t, object_of_inode(op->ino), res->index);
-	else if (fs_op_is_write(op->kind))
-		note_changed_names(t, op, res);
+	if (res->err == 0 && res->has_attr)
+		note_attributes(t, res);
 }
 
 /* ---- a handover ---- */

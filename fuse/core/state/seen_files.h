@@ -1,9 +1,9 @@
-/* The newest state in which this mount has seen each file and each name, by reading or by changing it. With
+/* The newest state in which this mount has read each file and each name. With
  * -o read=available, a stale read must not return an older state (requests/stale_reads.h). All inode numbers are the
  * cluster's.
  *
  * The table holds the SEEN_FILES_MAX entries that have changed last. Of an evicted entry only the version stays, in a
- * slot that it shares with other objects. A collision can make a read wait, but never lets it return too old a state. */
+ * slot that it shares with other objects. A collision can make a read fail, but never lets it return too old a state. */
 #ifndef RFS_FUSE_SEEN_FILES_H
 #define RFS_FUSE_SEEN_FILES_H
 
@@ -23,8 +23,6 @@ struct seen_file {
 	/* An inode's attributes, which can be older than `version`. For a name, only `ino` is set; 0: it is absent. */
 	struct fs_attr attr;
 	bool has_attr;
-	bool has_contents;    /* the mount has read or written the contents */
-	bool is_written_here; /* the mount has changed the inode, or locked it exclusively */
 	UT_hash_handle hh;    /* the entry that has changed least recently is first */
 };
 
@@ -42,7 +40,7 @@ const struct seen_file *seen_files_find(const struct seen_files *t,
 /* The `version` of the object, or an upper bound if the table has evicted it. */
 uint64_t seen_files_version(const struct seen_files *t, uint64_t object);
 
-/* For a handover. The new process gets the names that lead to a file, because stale_bases.h needs them. Of the other
+/* For a handover. The new process gets the names that lead to a file. Of the other
  * entries it gets only the versions, as if they had been evicted. */
 void seen_files_save(const struct seen_files *t, struct buf *out);
 void seen_files_load(struct seen_files *t, struct reader *in);

@@ -1,6 +1,7 @@
 /* Encodes replies as the structs of <linux/fuse.h>. */
 #include "send_reply.h"
 
+#include <errno.h>
 #include <linux/fuse.h>
 #include <string.h>
 #include "mount_state.h"
@@ -18,7 +19,12 @@ static int send_and_free(fuse_req_t req, int errnum, const void *body, size_t le
 
 int send_reply_err(fuse_req_t req, int errnum)
 {
+	struct mount *m = mount_of(req);
+	const pid_t tid = fuse_req_ctx(req)->pid;
+
 	rfs_check(errnum >= 0 && errnum <= ERRNO_MAX);
+	if (errnum == ESTALE && tid > 0)
+		(void)repeated_calls_add(&m->repeated_calls, tid, mount_now_ms(m));
 	return send_and_free(req, errnum, NULL, 0);
 }
 

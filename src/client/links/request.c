@@ -39,17 +39,6 @@ void req_restart_timeout(struct client_req *r, uint64_t from_ms)
 	insert_deadline(r, from_ms + r->timeout_ms);
 }
 
-bool req_extend_deadline(struct client_req *r)
-{
-	const uint64_t more_ms = r->extend != NULL ? r->extend(r->ctx) : 0;
-
-	if (more_ms == 0)
-		return false;
-	clear_deadline(r);
-	insert_deadline(r, client_now(r->requests->core) + min_u64(more_ms, CLIENT_TIMEOUT_MS_MAX));
-	return true;
-}
-
 uint64_t req_due(const struct requests *rs)
 {
 	return rs->deadlines != NULL ? rs->deadlines->deadline_ms : CLIENT_NEVER;

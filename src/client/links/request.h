@@ -48,7 +48,6 @@ struct client_req {
 	void *ctx;
 
 	uint64_t deadline_ms, timeout_ms; /* deadline_ms is 0 if the request has no deadline */
-	uint64_t (*extend)(void *ctx);    /* client_allow_extending(), or NULL */
 
 	/* Session and sequence number of a change. Both stay the same when it is sent again. */
 	uint64_t session, seq;
@@ -120,8 +119,6 @@ struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req
 bool req_is_change(const struct client_req *r);
 void req_set_deadline(struct client_req *r, uint64_t timeout_ms);
 void req_restart_timeout(struct client_req *r, uint64_t from_ms);
-/* Returns false if the deadline of `r`, which has passed, is final. */
-bool req_extend_deadline(struct client_req *r);
 void req_move(struct client_req *r, enum req_where where);
 /* Allow the nodes to delete the reply that they store in case this change is retried. Call this when a reply has
  * arrived, or when the session has ended. Set `patient` if the request now waits in a lock's queue; that removes the

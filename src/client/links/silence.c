@@ -3,7 +3,6 @@
 
 #include "../../base/minmax.h"
 
-#define OUTAGE_MS_MIN 1000u /* a shorter silence is only a slow answer */
 #define FROZEN_MS_MIN 1000u /* a turn that is this late shows that the process did not run */
 
 static bool was_frozen(const struct silence *s, uint64_t now_ms)
@@ -18,10 +17,8 @@ void silence_note_request(struct silence *s, uint64_t now_ms)
 	s->is_waiting = true;
 }
 
-void silence_note_answer(struct silence *s, uint64_t now_ms)
+void silence_note_answer(struct silence *s)
 {
-	if (s->is_waiting && now_ms - s->waiting_since_ms >= OUTAGE_MS_MIN)
-		s->restarted_ms = now_ms;
 	s->has_answered = true;
 	s->is_waiting = false;
 }
@@ -29,26 +26,23 @@ void silence_note_answer(struct silence *s, uint64_t now_ms)
 void silence_note_turn(struct silence *s, uint64_t now_ms, uint64_t due_ms)
 {
 	if (was_frozen(s, now_ms))
-		s->restarted_ms = s->waiting_since_ms = now_ms;
+		s->waiting_since_ms = now_ms;
 	s->turn_due_ms = due_ms != UINT64_MAX ? max_u64(due_ms, now_ms) : 0;
 }
 
-void silence_inherit(struct silence *s, uint64_t now_ms, uint64_t silent_ms,
-                     uint64_t restart_age_ms)
+void silence_inherit(struct silence *s, uint64_t now_ms, uint64_t silent_ms)
 {
 	if (s->has_answered)
 		return;
 	s->has_answered = s->is_waiting = true;
 	s->waiting_since_ms = now_ms - min_u64(silent_ms, now_ms);
-	s->restarted_ms = now_ms - min_u64(restart_age_ms, now_ms);
 }
 
-uint64_t silence_ms(const struct silence *s, uint64_t now_ms, uint64_t waited_ms)
+uint64_t silence_ms(const struct silence *s, uint64_t now_ms)
 {
 	if (!s->has_answered)
 		return UINT64_MAX;
 	if (was_frozen(s, now_ms))
 		return 0;
-	return max_u64(s->is_waiting ? now_ms - s->waiting_since_ms : 0,
-	               min_u64(waited_ms, now_ms - s->restarted_ms));
+	return s->is_waiting ? now_ms - s->waiting_since_ms : 0;
 }
