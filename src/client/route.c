@@ -206,7 +206,7 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	if (reply->result.index != 0 || err > RFS_ECORRUPT)
 		note_answer(rt, r);
 	local_cache_take_reply(rt->local_cache, r, reply);
-	nearest_note_index(rt->nearest, l, r, reply->result.index);
+	nearest_note_index(rt->nearest, l, reply->result.index);
 	if (rt->stalled)
 		client_schedule(rt->core);
 	if (nearest_answers(rt->nearest, r) && is_read_refused(err)) {

@@ -6,7 +6,7 @@
 
 /* The shortest pause between two status requests to a node that seems slow. */
 #define ASK_AGAIN_MS 1000u
-/* Stop using a node that is missing the client's changes, or knows no leader, for this long. It may be cut off from the
+/* Stop using a node that lacks a state that the client has seen, or knows no leader, for this long. It may be cut off from the
  * leader, or removed from the cluster. */
 #define LAG_MS_MAX 1000u
 /* A node that is cut off keeps answering, and only its status shows that. While the node answers reads, the client asks
@@ -16,11 +16,6 @@
 #define WARN_AFTER_MS 5000u
 /* A node that has failed local reads may still answer status requests fastest, so it ranks last for this long. */
 #define AVOID_MS 5000u
-/* For AHEAD_MS after a commit, local reads go to the node that has reported the commit, because the nearest node may
- * still lack it. The exception is a node whose round trip exceeds AHEAD_ROUND_TRIP_US_MAX: waiting for the nearest node
- * to catch up is faster. */
-#define AHEAD_MS                20u
-#define AHEAD_ROUND_TRIP_US_MAX 10000u
 
 bool nearest_answers(const struct nearest *n, const struct client_req *r)
 {
@@ -56,8 +51,6 @@ static void set_nearest(struct nearest *n, struct link *l)
 
 struct link *nearest_choose(struct nearest *n)
 {
-	if (n->ahead != NULL && client_now(n->core) < n->ahead_until_ms)
-		return n->ahead;
 	if (n->link != NULL)
 		return n->link;
 	for (size_t i = 0; i < n->links->n; i++) {
@@ -86,29 +79,13 @@ static void ask_again(struct nearest *n, struct link *l)
 		link_ask(l);
 }
 
-void nearest_note_index(struct nearest *n, struct link *l, const struct client_req *r,
-                        uint64_t index)
+void nearest_note_index(struct nearest *n, struct link *l, uint64_t index)
 {
 	if (l == n->link && index != 0 && index >= n->index_seen)
 		n->lags_since_ms = 0;
 	if (l == n->link && client_now(n->core) - l->last_asked_ms >= CHECK_MS)
 		link_ask(l);
-	if (index <= n->index_seen)
-		return;
-	n->index_seen = index;
-	if (!n->core->opts.read_local || nearest_answers(n, r) || l->round_trip_us == 0)
-		return;
-	if (l->round_trip_us > AHEAD_ROUND_TRIP_US_MAX) {
-		/* Measure the round trip again, because the node may only have been busy for a moment. */
-		ask_again(n, l);
-		return;
-	}
-	if (n->ahead != NULL && n->ahead != l) {
-		take_back_reads(n, n->ahead);
-		client_schedule(n->core);
-	}
-	n->ahead = l;
-	n->ahead_until_ms = client_now(n->core) + AHEAD_MS;
+	n->index_seen = max_u64(n->index_seen, index);
 }
 
 /* Returns the best node that knows a leader, or NULL. */
@@ -166,8 +143,6 @@ void nearest_link_lost(struct nearest *n, const struct link *l)
 {
 	if (n->link == l)
 		n->link = NULL;
-	if (n->ahead == l)
-		n->ahead = NULL;
 }
 
 static uint64_t silent_at_ms(const struct link *l)
@@ -187,7 +162,7 @@ static uint64_t ask_at_ms(const struct nearest *n)
 
 uint64_t nearest_due(const struct nearest *n)
 {
-	return min_u64(ask_at_ms(n), min_u64(silent_at_ms(n->link), silent_at_ms(n->ahead)));
+	return min_u64(ask_at_ms(n), silent_at_ms(n->link));
 }
 
 void nearest_leave(struct nearest *n)
@@ -224,9 +199,5 @@ void nearest_work(struct nearest *n)
 	if (silent_at_ms(n->link) <= now_ms) {
 		take_back_reads(n, n->link);
 		nearest_leave(n);
-	}
-	if (silent_at_ms(n->ahead) <= now_ms) {
-		take_back_reads(n, n->ahead);
-		n->ahead = NULL;
 	}
 }

@@ -14,10 +14,6 @@ struct nearest {
 	uint64_t lags_since_ms;
 	uint64_t unled_since_ms; /* since when `link` has reported no leader; 0: it knows one */
 	bool has_warned;         /* about that */
-	/* The node that reported the latest commit to the client, or NULL. The nearest node learns of that commit a
-	 * little later, so local reads go to `ahead` until `ahead_until_ms`. */
-	struct link *ahead;
-	uint64_t ahead_until_ms;
 };
 
 bool nearest_answers(const struct nearest *n, const struct client_req *r);
@@ -25,9 +21,8 @@ bool nearest_answers(const struct nearest *n, const struct client_req *r);
  * fails, because switching can delay reads. Another node may lack changes that the client has already seen, and refuses
  * the client's reads until it has applied them. */
 struct link *nearest_choose(struct nearest *n);
-/* Record that node `l` has answered `r` from its state at log index `index`. Later local reads must not be older. */
-void nearest_note_index(struct nearest *n, struct link *l, const struct client_req *r,
-                        uint64_t index);
+/* Record that node `l` has answered from its state at log index `index`. Later local reads must not be older. */
+void nearest_note_index(struct nearest *n, struct link *l, uint64_t index);
 /* Call this after link_take_status(). If the nearest node has no leader and another node has one, local reads move to
  * that node. */
 void nearest_take_status(struct nearest *n, struct link *l);
