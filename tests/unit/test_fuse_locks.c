@@ -26,7 +26,7 @@
 #define SESSION 100u
 
 static struct mount m;
-static struct mount_options options = {.timeout_ms = 10000};
+static struct mount_options options = {.timeout_ms = 10000, .has_timeout = true};
 
 /* ---- the client ---- */
 
