@@ -27,6 +27,13 @@ void progress_keep_op(struct request *r, const struct fs_op *op)
 		p->op = fs_op_dup(op);
 }
 
+void progress_update_root(struct mount *m)
+{
+	for (const struct request *r = m->requests; r != NULL; r = r->next)
+		if (progress_of(r)->op != NULL)
+			view_op(&m->view, progress_of(r)->op);
+}
+
 /* ---- checks ---- */
 
 void progress_start_timer(struct mount *m)

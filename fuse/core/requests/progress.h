@@ -59,6 +59,8 @@ bool progress_has_no_signals(const struct request *r);
 
 /* `op` borrows from the kernel's message, so sending it later needs a copy. The first copy stays. */
 void progress_keep_op(struct request *r, const struct fs_op *op);
+/* The inode of subdir= has become known. Put it into the copies that have the placeholder. */
+void progress_update_root(struct mount *m);
 
 /* The transitions. progress_wait() keeps a copy of `op`. */
 void progress_wait(struct request *r, const struct fs_op *op, enum request_wait reason);

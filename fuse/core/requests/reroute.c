@@ -35,8 +35,7 @@ static void reroute_stale_reads(struct mount *m)
 		if (p->state == REQUEST_SENT && stale_reads_route(r) != was)
 			client_expire(p->sent);
 	}
-	DL_FOREACH2 (m->top.waiters, r, wait_next)
-		view_op(&m->view, progress_of(r)->op);
+	progress_update_root(m);
 	requests_resume_queue(m, &m->top.waiters);
 }
 

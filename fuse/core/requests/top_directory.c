@@ -116,7 +116,6 @@ static void end_waiters(struct mount *m, int code)
 		m->top.state = TOP_CURRENT;
 	DL_COUNT2(m->top.waiters, r, n, wait_next);
 	while (n-- > 0 && (r = m->top.waiters) != NULL && !m->closing) {
-		view_op(&m->view, progress_of(r)->op);
 		if (code != 0 || is_denied(r))
 			request_fail(r, code != 0 ? code : -EACCES);
 		else
@@ -164,6 +163,7 @@ static void on_top_attr(void *ctx, const struct fs_result *res)
 		return;
 	}
 	m->view.root = attr.ino;
+	progress_update_root(m);
 	view_attr(&m->view, &attr);
 	top_directory_note_attr(m, &attr);
 	if (m->options->acl)

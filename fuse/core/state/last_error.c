@@ -107,7 +107,7 @@ void last_error_format(struct buf *b, const struct failed_request *f, const stru
 {
 	buf_clear(b);
 	put_request(b, f);
-	if (f->code == -EACCES && c->is_revoked) {
+	if (f->code == -EACCES && (c->is_revoked || c->refused != 0)) {
 		buf_printf(b, ": permission denied: %s", c->last_error);
 		return;
 	}
