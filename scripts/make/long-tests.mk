@@ -139,7 +139,7 @@ test-systemd: deps-test
 	@scripts/deps.sh deb
 	@scripts/build-release.sh $(LAST_RELEASE)
 	@$(MAKE) $(PARALLEL) programs
-	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_return.py booted_sites.py booted_sync.py
+	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_mounts.py booted_backups.py booted_return.py booted_sites.py booted_sync.py
 
 RECIPE_PROGRAMS ?= build/recipe-programs
 ## test-recipes: the files of examples/recipes/ with real services on hosts with systemd (installs them; needs root and micromamba)

@@ -73,11 +73,10 @@ void supervisor_signal(struct supervisor *s, size_t child, int signum)
 	(void)kill(c->pid, SIGCONT);
 }
 
-void supervisor_stop(struct supervisor *s, size_t child)
+void supervisor_wait(struct supervisor *s, size_t child)
 {
 	struct child *c = &s->children[child];
 
-	supervisor_signal(s, child, SIGTERM);
 	if (c->pid == 0)
 		return;
 	process_wait_end(c->pid, PROCESS_STOP_MS);
@@ -85,4 +84,10 @@ void supervisor_stop(struct supervisor *s, size_t child)
 	 * too. */
 	(void)waitpid(c->pid, NULL, 0);
 	c->pid = 0;
+}
+
+void supervisor_stop(struct supervisor *s, size_t child)
+{
+	supervisor_signal(s, child, SIGTERM);
+	supervisor_wait(s, child);
 }

@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define SUPERVISOR_CHILDREN_MAX 15
+#define SUPERVISOR_CHILDREN_MAX 20
 
 /* Determines how long the restart of a child is delayed after it has exited. */
 struct restart_rule {
@@ -53,7 +53,9 @@ bool supervisor_is_due(const struct supervisor *s, size_t child);
 
 /* Cancel a planned restart. If the child is running, send it a signal, and resume it if it is suspended. */
 void supervisor_signal(struct supervisor *s, size_t child, int signum);
-/* Call supervisor_signal() with SIGTERM, and wait for the child to exit. Kill it after PROCESS_STOP_MS. */
+/* Wait for the child to exit, if it is running. Kill it after PROCESS_STOP_MS. */
+void supervisor_wait(struct supervisor *s, size_t child);
+/* Call supervisor_signal() with SIGTERM, and then supervisor_wait(). */
 void supervisor_stop(struct supervisor *s, size_t child);
 
 #endif

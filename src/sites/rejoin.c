@@ -268,6 +268,7 @@ int rejoin_host(struct host *h, const struct rejoin *r, struct rfs_err *err)
 	    (needs.keys && switch_keys(h, err) != 0) || join_start(h, &j, err) != 0 ||
 	    host_wait_for_fresh_mount(h, err) != 0)
 		return rfs_err_prefix(err, "the host has not rejoined yet, so repeat the command");
+	host_wait_for_further_mounts(h);
 	if (r->on_ready != NULL)
 		r->on_ready(h);
 	return h->machine->set_mark(h, ITEM_REJOIN_MARK, false, err);

@@ -36,6 +36,7 @@ COMMANDS = {
     **dict.fromkeys(["init", "join", "leave"], "setup.a_failed_interrupted_or_killed_join"),
     "lock break": "locks.raftctl_breaks_a_lock",
     "member promote": "member.a_learner_becomes_a_voter",
+    **dict.fromkeys(["mount add", "mount list", "mount remove"], "further_mounts.a_mount_lasts"),
     "move": "move.a_single_node_moves",
     "prefer": "sites.only_members_with_data",
     **dict.fromkeys(["rebuild", "upgrade"], "setup.rebuild_upgrade"),

@@ -312,9 +312,9 @@ static int keep_identity(struct host *h, struct rfs_err *err)
 	return succeed(h, err);
 }
 
-static bool has_mount(const struct host *h, bool must_be_fresh)
+static bool has_mount(const char *path, bool must_be_fresh)
 {
-	(void)h;
+	(void)path;
 	(void)must_be_fresh;
 	return true;
 }

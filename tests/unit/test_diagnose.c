@@ -79,8 +79,6 @@ static void set_up(void)
 	                        .mount = HOST_DEFAULT_MOUNT};
 	SET_TEXT(f->config_path, "/etc/raftfs/cluster.toml");
 	SET_TEXT(f->cfg.tls.managed, "/var/lib/raftfs/tls");
-	f->mount_unit = (struct unit_facts){
-	        .name = "raftfs@m.service", .state = "running", .at_boot = "enabled"};
 	own = &f->nodes[f->n_nodes++];
 	*own = (struct node_facts){
 	        .at.id = 1,
@@ -91,6 +89,8 @@ static void set_up(void)
 	f->mounts = mem_zalloc(sizeof(*f->mounts));
 	f->n_mounts = 1;
 	f->mounts->is_of_host = true;
+	f->mounts->unit = (struct unit_facts){
+	        .name = "raftfs@m.service", .state = "running", .at_boot = "enabled"};
 	f->survey = &survey;
 	set_mount_status("");
 	set_nodes("+L+");
@@ -391,7 +391,7 @@ START_TEST(test_a_stale_mount_beside_a_diverged_node_promises_no_reads)
 	ASSERT(says("reads may return old data"));
 	let_node_diverge(0);
 	run();
-	ASSERT(says("reads and writes fail") && !says("old data, and"));
+	ASSERT(says("reads fail") && !says("may return old data"));
 }
 END_TEST
 
@@ -482,9 +482,79 @@ START_TEST(test_an_incomplete_saved_copy_is_reported)
 	ASSERT(report.n_problems == 0 && report.n_warnings == 1 && says("still being filled"));
 	set_mount_status(
 	        "saved: /s\nsaved_limit_bytes: 1048576\nsaved_too_small: yes\nsaved_lacks: 3\n");
-	expect_one_problem("is missing 3", "saved_max=2\n");
+	expect_one_problem("is missing 3", "systemctl edit raftfs@m.service");
+	ASSERT(says("add saved_max=2 to"));
 	set_mount_status("saved: /s\nsaved_error: No space\n");
 	expect_one_problem("No space", "df -h /s");
+}
+END_TEST
+
+/* Returns a second mount, as `raftctl mount add /srv/web -o OPTIONS` creates it. */
+static struct mount_facts *add_further_mount(const char *options, const char *status)
+{
+	struct mount_facts *m;
+
+	f->host.further[f->host.n_further++] = (struct further_mount){.path = "/srv/web"};
+	SET_TEXT(f->host.further[0].options, options);
+	f->mounts = mem_realloc(f->mounts, ++f->n_mounts * sizeof(*f->mounts));
+	m = &f->mounts[1];
+	*m = f->mounts[0];
+	SET_TEXT(m->path, "/srv/web");
+	SET_TEXT(m->unit.name, "raftfs@srv-web.service");
+	mount_status_parse(&m->status, status);
+	return m;
+}
+
+START_TEST(test_a_further_mount_gets_the_advice_for_its_own_unit)
+{
+	struct mount_facts *m = add_further_mount("ro", "version: " RAFTFS_VERSION "\n");
+
+	SET_TEXT(m->unit.at_boot, "disabled");
+	expect_one_problem("not enabled", "systemctl enable raftfs@srv-web.service");
+	m->code = -ENOENT;
+	SET_TEXT(m->unit.state, "dead");
+	expect_one_problem("/srv/web is not mounted", "systemctl restart raftfs@srv-web.service");
+	ASSERT(says("raftctl mount remove"));
+}
+END_TEST
+
+START_TEST(test_a_further_mount_is_added_again_for_a_larger_copy)
+{
+	(void)add_further_mount("ro,read=available", "version: " RAFTFS_VERSION
+	                                             "\nsaved: /s\nsaved_limit_bytes: 1048576\n"
+	                                             "saved_too_small: yes\nsaved_lacks: 3\n");
+	expect_one_problem("is missing 3", "raftctl mount remove /srv/web");
+	ASSERT(says("raftctl mount add /srv/web -o ro,read=available,saved_max=2"));
+}
+END_TEST
+
+static void expect_one_warning(const char *words, const char *step)
+{
+	run();
+	ASSERT(report.n_problems == 0 && report.n_warnings == 1 && says(words) && says(step));
+}
+
+START_TEST(test_an_ignored_option_is_removed_where_it_is_stored)
+{
+	static const char *const warning = "ignores its stored option read=available";
+
+	set_mount_status("ignored_option: read=available\n");
+	expect_one_warning(warning, "systemctl edit raftfs@m.service");
+	f->has_old_drop_in = true;
+	expect_one_warning(warning, "raftctl upgrade");
+	f->has_old_drop_in = f->has_services = false;
+	f->host.foreground = f->is_supervised = true;
+	expect_one_warning(warning, "--foreground");
+	f->mounts->is_of_host = false;
+	f->mounts->is_in_fstab = true;
+	expect_one_warning(warning, "/etc/fstab");
+}
+END_TEST
+
+START_TEST(test_a_saved_copy_without_a_mount_is_reported)
+{
+	f->has_unused_old_copy = true;
+	expect_one_warning("/var/lib/raftfs/saved still has", "raftctl upgrade");
 }
 END_TEST
 
@@ -1136,6 +1206,10 @@ int main(void)
 	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
 	tcase_add_test(tc, test_a_learner_ahead_of_rolled_back_voters_is_recovered);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
+	tcase_add_test(tc, test_a_further_mount_gets_the_advice_for_its_own_unit);
+	tcase_add_test(tc, test_a_further_mount_is_added_again_for_a_larger_copy);
+	tcase_add_test(tc, test_an_ignored_option_is_removed_where_it_is_stored);
+	tcase_add_test(tc, test_a_saved_copy_without_a_mount_is_reported);
 	tcase_add_test(tc, test_old_nodes_are_named_and_never_taken_for_hung);
 	tcase_add_test(tc, test_only_whole_lines_of_the_status_of_a_mount_count);
 	tcase_add_test(tc, test_a_clock_offset_is_shown_then_a_warning_then_a_problem);

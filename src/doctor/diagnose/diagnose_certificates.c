@@ -109,7 +109,9 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 		if (f->n_nodes > 0)
 			advise_log(d, &f->nodes[0].unit, "raftd");
 		else
-			advise_log(d, &f->mount_unit, "raftfs");
+			advise_log(d,
+			           f->n_mounts > 0 ? &f->mounts[0].unit : &(struct unit_facts){0},
+			           "raftfs");
 	} else if (!f->has_record) {
 		advise_new_service(d);
 	} else {

@@ -35,8 +35,7 @@ static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
 	if (!m->is_of_host)
 		advise_mounting_by_hand(d, m);
 	else if (d->facts->has_services)
-		report_step(d->report, STEP_FIX,
-		            SHELL_LINE("systemctl", "restart", d->facts->mount_unit.name));
+		report_step(d->report, STEP_FIX, SHELL_LINE("systemctl", "restart", m->unit.name));
 }
 
 static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *m)
@@ -58,13 +57,21 @@ static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *
 
 /* ---- the copy of the files that a mount saves on disk ---- */
 
-static void advise_moving_large_files(struct diagnosis *d, const struct mount_facts *m)
+/* Returns NULL unless `raftctl mount add` has added the mount. */
+static const struct further_mount *find_further(const struct facts *f, const struct mount_facts *m)
 {
-	struct shell_line command = SHELL_LINE("du", "-ah", m->path);
+	return m->is_of_host ? host_find_further(&f->host, m->path) : NULL;
+}
 
-	SHELL_ADD_SYNTAX(&command, " | sort -h | tail");
-	report_explained(d->report, STEP_FIX, command,
-	                 "lists the largest files. Move them out of the mount");
+static void advise_adding_again(struct diagnosis *d, const struct further_mount *m, uint64_t mib)
+{
+	advise_host_command(d, SHELL_LINE("raftctl", "mount", "remove", m->path),
+	                    "programs lose their open files in this mount");
+	advise_host_command(
+	        d,
+	        SHELL_LINE("raftctl", "mount", "add", m->path, "-o",
+	                   shell_format("%s,saved_max=%llu", m->options, ull(mib)).text),
+	        "mounts it again with a larger saved copy");
 }
 
 static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
@@ -76,19 +83,21 @@ static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 		report_explained(
 		        d->report, STEP_FIX,
 		        SHELL_LINE("raftfs", m->path, "--take-over", "--cluster", f->cfg.path, "-o",
-		                   shell_format("read=available,saved=%s,saved_max=%llu%s%s",
+		                   shell_format("ro,read=available,saved=%s,saved_max=%llu%s%s",
 		                                m->status.saved.dir, ull(mib),
 		                                m->subdir[0] != '\0' ? ",subdir=" : "", m->subdir)
 		                           .text),
 		        "raises the size limit of the saved copy. Add your other mount "
 		        "options to this command");
-	} else if (f->has_services) {
-		report_explained(
-		        d->report, STEP_FIX, SHELL_LINE("systemctl", "edit", f->mount_unit.name),
-		        "in '[Service]', add: Environment=MORE_OPTIONS=saved_max=%llu", ull(mib));
-		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
+	} else if (find_further(f, m) != NULL) {
+		advise_adding_again(d, find_further(f, m), mib);
+	} else if (f->has_services && !f->has_old_drop_in) {
+		report_explained(d->report, STEP_FIX, SHELL_LINE("systemctl", "edit", m->unit.name),
+		                 "add saved_max=%llu to MORE_OPTIONS", ull(mib));
+		report_step(d->report, STEP_FIX, SHELL_LINE("systemctl", "reload", m->unit.name));
 	} else {
-		advise_moving_large_files(d, m);
+		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"),
+		                    "the main mount then keeps no saved copy");
 	}
 }
 
@@ -128,6 +137,55 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 	}
 }
 
+static void check_old_copy(struct diagnosis *d)
+{
+	if (!d->facts->has_unused_old_copy)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "%s/" HOST_SAVED_DIR
+	           " still has an unencrypted copy of the files, which no mount uses",
+	           d->facts->host.data_dir);
+	advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), "deletes that copy");
+}
+
+/* ---- a stored read= on a mount that can write ---- */
+
+static void advise_removing_option(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct facts *f = d->facts;
+	const char *option = m->status.ignored_option;
+
+	if (!m->is_of_host) {
+		report_task(d->report, STEP_FIX,
+		            "remove %s from the options of %s in %s, and mount it again", option,
+		            m->path, m->is_in_fstab ? "/etc/fstab" : "its unit or its command");
+	} else if (!f->has_services) {
+		report_task(d->report, STEP_FIX,
+		            "restart '%s --foreground', which still runs an older release",
+		            host_origin_command(&f->host).text);
+	} else if (f->has_old_drop_in && find_further(f, m) == NULL) {
+		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), "removes the option");
+	} else {
+		report_explained(d->report, STEP_FIX, SHELL_LINE("systemctl", "edit", m->unit.name),
+		                 "remove %s there", option);
+		report_step(d->report, STEP_FIX, SHELL_LINE("systemctl", "reload", m->unit.name));
+	}
+}
+
+static void check_ignored_option(struct diagnosis *d, const struct mount_facts *m)
+{
+	const char *option = m->status.ignored_option;
+
+	if (option[0] == '\0')
+		return;
+	report_add(
+	        d->report, FINDING_WARNING,
+	        "%s ignores its stored option %s, which needs ro. Its calls wait in an outage. For "
+	        "reads that continue, use 'raftctl mount add PATH -o ro,%s'",
+	        m->path, option, option);
+	advise_removing_option(d, m);
+}
+
 /* ---- the mount ---- */
 
 /* Whether mount `m` has no data from which to serve stale reads while there is no quorum. That is the case if the mount
@@ -146,9 +204,8 @@ static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *
 		report_add(d->report, result, "%s has been stale %s: %s", m->path,
 		           m->status.stale_since,
 		           has_no_source(d->facts, m)
-		                   ? "reads and writes fail, because the node of this host serves "
-		                     "no data"
-		                   : "reads may return old data, and writes wait or fail");
+		                   ? "reads fail, because the node of this host serves no data"
+		                   : "reads may return old data");
 	else
 		report_add(d->report, result, "%s cannot reach a leader", m->path);
 	if (d->explains_no_quorum)
@@ -235,6 +292,7 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 		report_add(d->report, FINDING_OK, "%s is responding", m->path);
 	check_waiting_calls(d, m);
 	check_lost_locks(d, m);
+	check_ignored_option(d, m);
 	check_saved_copy(d, m);
 	check_hidden_files(d, m);
 	check_root_permissions(d, m);
@@ -251,18 +309,26 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 		                 "raftfs. If this command fails, unmount and mount again");
 }
 
+static bool is_unmounted(const struct mount_facts *m)
+{
+	return m->code == -ENOENT || m->code == -ENOTDIR;
+}
+
 static void report_ended_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	const struct facts *f = d->facts;
 	bool is_restarting =
-	        m->is_of_host && (f->is_supervised || strcmp(f->mount_unit.state, "dead") != 0);
+	        m->is_of_host && (f->is_supervised || strcmp(m->unit.state, "dead") != 0);
 
 	report_add(d->report, FINDING_PROBLEM, "%s is %s%s", m->path,
-	           m->code == -ENOENT ? "not mounted" : "dead: its raftfs process has exited",
+	           is_unmounted(m) ? "not mounted" : "dead: its raftfs process has exited",
 	           is_restarting ? ", and a new raftfs fails to start" : "");
 	if (is_restarting)
-		advise_log(d, &f->mount_unit, "raftfs");
+		advise_log(d, &m->unit, "raftfs");
 	advise_new_mount(d, m);
+	if (find_further(f, m) != NULL)
+		report_remark(d->report,
+		              "if this host no longer needs the mount, use 'raftctl mount remove'");
 }
 
 static void check_mount(struct diagnosis *d, const struct mount_facts *m)
@@ -274,7 +340,7 @@ static void check_mount(struct diagnosis *d, const struct mount_facts *m)
 		           m->path);
 	} else if (m->code == -EACCES) {
 		report_add(d->report, FINDING_SKIPPED, "%s: %s", m->path, rfs_strerror(m->code));
-	} else if (m->code == -ENOENT || m->code == -ENOTCONN || m->code == -ECONNABORTED) {
+	} else if (is_unmounted(m) || m->code == -ENOTCONN || m->code == -ECONNABORTED) {
 		report_ended_mount(d, m);
 	} else if (m->is_held_up) {
 		report_add(
@@ -310,6 +376,7 @@ void diagnose_mounts(struct diagnosis *d)
 		check_mount(d, &d->facts->mounts[i]);
 	for (size_t i = 0; i < d->facts->n_unsafe_mounts; i++)
 		report_unsafe_mount(d, &d->facts->unsafe_mounts[i]);
+	check_old_copy(d);
 	if (d->facts->n_mounts == 0)
 		report_add(d->report, FINDING_SKIPPED,
 		           "this host does not mount the shared directory");

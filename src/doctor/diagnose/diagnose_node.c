@@ -328,8 +328,9 @@ void diagnose_services(struct diagnosis *d)
 	if (f->is_supervised)
 		report_add(d->report, FINDING_OK, "'%s --foreground' is running",
 		           host_origin_command(&f->host).text);
-	else if (f->has_record && f->n_mounts > 0 && f->mounts[0].code == 0)
-		check_running_unit(d, &f->mount_unit, FINDING_PROBLEM);
 	else if (!f->has_record && f->n_nodes == 0)
 		report_add(d->report, FINDING_SKIPPED, "no node has an address of this host");
+	for (const struct mount_facts *m = f->mounts; m < f->mounts + f->n_mounts; m++)
+		if (!f->is_supervised && m->is_of_host && m->code == 0)
+			check_running_unit(d, &m->unit, FINDING_PROBLEM);
 }

@@ -90,8 +90,9 @@ struct mount_facts {
 	char path[PATH_MAX];
 	/* The subdirectory of the cluster that is mounted, or "" for the whole tree. */
 	char subdir[PATH_MAX];
-	/* This is the mount that `raftctl init` or `join` has set up, so it is restarted automatically. */
+	/* `raftctl init`, `join` or `mount add` has set this mount up, so it is restarted automatically. */
 	bool is_of_host;
+	struct unit_facts unit; /* valid only if `is_of_host`, and systemd runs the mount */
 	bool is_in_fstab;
 	bool is_held_up; /* raftfs responds, but the kernel holds the lookup of .raft back */
 	long pid;        /* the pid of raftfs if the mount hangs; 0 if it is not known */
@@ -224,11 +225,10 @@ struct facts {
 	size_t n_mounts;
 	struct unsafe_mount *unsafe_mounts;
 	size_t n_unsafe_mounts;
-	/* The systemd unit of the mount, and the state of the backup timer. Both are valid only if `has_record` and
-	 * `has_services` are set. */
-	struct unit_facts mount_unit;
-	bool is_backup_timer_off;
-	bool lacks_backup_file; /* the last good backup of this host was deleted */
+	/* What release 1.3.0 has left: read=available in raftctl's drop-in file, and the main mount's saved copy. */
+	bool has_old_drop_in, has_unused_old_copy;
+	bool is_backup_timer_off; /* valid only if `has_record` and `has_services` are set */
+	bool lacks_backup_file;   /* the last good backup of this host was deleted */
 
 	/* The status of all nodes. NULL if they could not be queried, and `survey_err` then says why. */
 	struct survey *survey;

@@ -73,6 +73,7 @@ void mount_status_parse(struct mount_status *st, const char *text)
 	st->is_stale = get_value(text, "stale", st->stale_since, sizeof(st->stale_since)) &&
 	               !has_value(text, "reads", "local");
 	st->is_cut_off = st->is_stale || has_value(text, "leader", "none");
+	(void)get_value(text, "ignored_option", st->ignored_option, sizeof(st->ignored_option));
 	parse_saved(&st->saved, text);
 	parse_link(&st->poor_link, text);
 	parse_list(&st->lost_locks, "open_lost_lock", text);

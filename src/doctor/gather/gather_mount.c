@@ -17,6 +17,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
 #include "../../client/health/tolerance.h"
+#include "../../host/state/host_saved_copies.h"
 #include "../../model/mount_xattr.h"
 #include "../../base/process/probe.h"
 #include "../../process/process.h"
@@ -251,15 +252,24 @@ static bool is_working_bind_mount(const struct facts *f, const struct mount_fact
 	return false;
 }
 
+static void add_host_mounts(struct facts *f)
+{
+	const char *path;
+
+	for (size_t i = 0; (path = host_mount_at(&f->host, i)) != NULL; i++) {
+		add_mount(f, path, "");
+		f->mounts[f->n_mounts - 1].is_of_host = true;
+	}
+	f->has_old_drop_in = host_has_old_drop_in(&f->host);
+	f->has_unused_old_copy = host_has_unused_old_copy(&f->host);
+}
+
 void gather_mounts(struct facts *f, uint64_t timeout_ms)
 {
-	const bool has_own_mount = f->has_record && !f->host.is_witness;
 	size_t n = 0;
 
-	if (has_own_mount) {
-		add_mount(f, f->host.mount, "");
-		f->mounts[0].is_of_host = true;
-	}
+	if (f->has_record)
+		add_host_mounts(f);
 	/* doctor checks every mount of this cluster on the host, including those that a user made or listed in
 	 * /etc/fstab. */
 	scan_table(f, "/proc/self/mounts", MOUNT_TYPE, note_mount);
@@ -270,7 +280,7 @@ void gather_mounts(struct facts *f, uint64_t timeout_ms)
 			f->mounts[n++] = f->mounts[i];
 	}
 	f->n_mounts = n;
-	if (has_own_mount && f->has_services &&
-	    host_name_unit(&f->host, HOST_MOUNT, f->mount_unit.name))
-		gather_unit(&f->mount_unit);
+	for (struct mount_facts *m = f->mounts; m < f->mounts + n; m++)
+		if (m->is_of_host && f->has_services && host_name_mount_unit(m->path, m->unit.name))
+			gather_unit(&m->unit);
 }

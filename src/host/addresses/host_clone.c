@@ -37,8 +37,8 @@ static enum host_original find_other_mount(const struct host *h, struct cluster 
 		     (strcmp(m->hostname, hostname) != 0 || strcmp(m->mount_point, h->mount) == 0);
 	}
 	free(mounts.at);
-	return n > 1 || (n == 1 && !h->machine->has_mount(h, false)) ? HOST_ORIGINAL_HEARD
-	                                                             : HOST_ORIGINAL_NONE;
+	return n > 1 || (n == 1 && !h->machine->has_mount(h->mount, false)) ? HOST_ORIGINAL_HEARD
+	                                                                    : HOST_ORIGINAL_NONE;
 }
 
 /* ---- the checks ---- */

@@ -33,6 +33,7 @@ static int set_config(const struct host *h, struct backup_target *to, const char
                       struct rfs_err *err)
 {
 	char dir[PATH_MAX] = "", real[PATH_MAX];
+	const char *mount;
 	struct stat st;
 
 	if (stat(path, &st) != 0 || realpath(path, real) == NULL ||
@@ -41,9 +42,10 @@ static int set_config(const struct host *h, struct backup_target *to, const char
 		                   "%s: %s. Define the remote with 'rclone config', or specify the "
 		                   "configuration file with --rclone-config",
 		                   path, rfs_strerror(-errno));
-	if (!S_ISREG(st.st_mode) || host_is_inside(real, h->mount))
+	mount = host_find_mount_around(h, real);
+	if (!S_ISREG(st.st_mode) || mount != NULL)
 		return rfs_err_set(err, RFS_ECONFIG, "%s must be a regular file outside of %s",
-		                   path, h->mount);
+		                   path, mount != NULL ? mount : h->mount);
 	if ((st.st_mode & 077) != 0)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
@@ -91,8 +93,8 @@ static int check_local_target(const struct host *h, const struct backup_plan *pl
 	const char *path = strchr(plan->target.remote, ':') + 1;
 	char real[PATH_MAX];
 
-	if (path[0] == '/' && realpath(path, real) != NULL && !host_is_inside(real, h->mount) &&
-	    !host_is_inside(real, plan->dir))
+	if (path[0] == '/' && realpath(path, real) != NULL &&
+	    host_find_mount_around(h, real) == NULL && !host_is_inside(real, plan->dir))
 		return 0;
 	return rfs_err_set(
 	        err, RFS_ECONFIG,

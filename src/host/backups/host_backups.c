@@ -33,6 +33,7 @@ static bool sets_keys(const struct backup_choices *c)
 static int parse_dir(const struct host *h, const char *given, struct backup_plan *plan,
                      struct rfs_err *err)
 {
+	const char *mount;
 	char dir[HOST_DIR_BYTES], path[PATH_MAX];
 
 	if (host_resolve_dir("--backup-dir", given, dir, err) != 0)
@@ -40,11 +41,11 @@ static int parse_dir(const struct host *h, const char *given, struct backup_plan
 	/* Refuse a backup directory inside the mount. Also refuse one inside the data directory, because
 	 * `raftctl leave` deletes files there, and the node's user can change them. The default backup directory is an
 	 * exception. */
-	if (host_is_inside(dir, h->mount) ||
-	    (host_is_inside(dir, h->data_dir) &&
-	     !host_is_inside(dir, host_backups_default_dir(h, path))))
+	mount = host_find_mount_around(h, dir);
+	if (mount != NULL || (host_is_inside(dir, h->data_dir) &&
+	                      !host_is_inside(dir, host_backups_default_dir(h, path))))
 		return rfs_err_set(err, RFS_ECONFIG, "--backup-dir %s must be outside of %s and %s",
-		                   dir, h->mount, h->data_dir);
+		                   dir, mount != NULL ? mount : h->mount, h->data_dir);
 	return host_backups_set_dir(plan, dir, err);
 }
 

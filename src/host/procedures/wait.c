@@ -55,7 +55,7 @@ int host_start(const struct host *h, enum host_program program, struct rfs_err *
 	do {
 		if (pause_step(h, program, deadline_ms, err) != 0)
 			return err->code;
-	} while (program == HOST_NODE ? !node_answers(h) : !h->machine->has_mount(h, false));
+	} while (program == HOST_NODE ? !node_answers(h) : !h->machine->has_mount(h->mount, false));
 	if (program == HOST_NODE)
 		dialog_report(h->dialog, "started node %llu at %s", ull(h->id), h->address);
 	else
@@ -122,8 +122,26 @@ int host_wait_for_fresh_mount(const struct host *h, struct rfs_err *err)
 {
 	uint64_t deadline_ms = step_deadline_ms(h);
 
-	while (!h->is_witness && !h->machine->has_mount(h, true))
+	while (!h->is_witness && !h->machine->has_mount(h->mount, true))
 		if (pause_step(h, HOST_MOUNT, deadline_ms, err) != 0)
 			return err->code;
 	return 0;
+}
+
+void host_wait_for_further_mounts(const struct host *h)
+{
+	const uint64_t deadline_ms = machine_now_ms(h) + h->timeout_ms;
+
+	for (const struct further_mount *m = h->further; m < h->further + h->n_further; m++) {
+		bool is_mounted;
+
+		while (!(is_mounted = h->machine->has_mount(m->path, false)) &&
+		       machine_pause(h, POLL_MS, deadline_ms))
+			continue;
+		if (is_mounted)
+			dialog_report(h->dialog, "mounted %s", m->path);
+		else
+			dialog_report(h->dialog,
+			              "warning: %s is not mounted. Run 'raftctl doctor'", m->path);
+	}
 }

@@ -196,8 +196,9 @@ int host_delete_data(const struct host *h, struct rfs_err *err)
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && rc == 0; i++)
 		rc = delete_in_data_dir(h, names[i], err);
-	if (rc == 0 && !h->is_witness)
-		host_remove_mount_point(h);
+	/* Backwards, because a mount point may be in a directory that was created for an earlier one. */
+	for (size_t i = h->n_further + 1; rc == 0 && !h->is_witness && i-- > 0;)
+		host_remove_mount_point(h, host_mount_at(h, i));
 	return rc;
 }
 

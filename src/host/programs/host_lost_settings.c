@@ -103,26 +103,45 @@ static void unescape_mount(const char *name, char mount[HOST_DIR_BYTES])
 	mount[n] = '\0';
 }
 
-/* Set the mount point and the data directory from the drop-in file of the mount's unit. */
-static bool read_mount_unit(struct host *h)
+/* Take a mount from the drop-in file `path` of its unit. Returns true for the main mount, which also sets the data
+ * directory. */
+static bool read_drop_in(struct host *h, const char *path)
 {
 	static const char key[] = "\nRequiresMountsFor=";
-	glob_t found = {0};
-	// NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
-	bool exists = glob(MOUNT_UNITS "*.service.d/" HOST_DROP_IN, 0, NULL, &found) == 0;
-	char *text = exists ? read_own_file(found.gl_pathv[0]) : NULL;
+	char *text = read_own_file(path);
 	const char *dir = text != NULL ? strstr(text, key) : NULL;
+	const char *options = dir != NULL ? strstr(text, HOST_FURTHER_MARK) : NULL;
+	const bool is_main = dir != NULL && options == NULL;
 
-	exists = dir != NULL;
-	if (exists) {
+	if (is_main) {
 		dir += strlen(key);
 		(void)snprintf(h->data_dir, sizeof(h->data_dir), "%.*s", (int)strcspn(dir, "\n"),
 		               dir);
-		unescape_mount(found.gl_pathv[0] + strlen(MOUNT_UNITS), h->mount);
+		unescape_mount(path + strlen(MOUNT_UNITS), h->mount);
+	} else if (options != NULL && h->n_further < HOST_FURTHER_MAX) {
+		struct further_mount *m = &h->further[h->n_further++];
+
+		options += strlen(HOST_FURTHER_MARK);
+		(void)snprintf(m->options, sizeof(m->options), "%.*s", (int)strcspn(options, "\n"),
+		               options);
+		unescape_mount(path + strlen(MOUNT_UNITS), m->path);
 	}
 	free(text);
+	return is_main;
+}
+
+/* Set the mounts and the data directory from the units. Returns false if the main mount has none. */
+static bool read_mount_units(struct host *h)
+{
+	glob_t found = {0};
+	bool has_main = false;
+
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
+	if (glob(MOUNT_UNITS "*.service.d/" HOST_DROP_IN, 0, NULL, &found) == 0)
+		for (size_t i = 0; i < found.gl_pathc; i++)
+			has_main |= read_drop_in(h, found.gl_pathv[i]);
 	globfree(&found);
-	return exists;
+	return has_main;
 }
 
 /* ---- reconstructing the host's identity ---- */
@@ -199,7 +218,7 @@ enum host_loss host_find_loss(struct host *h, const char *data_dir)
 	                     .machine = h->machine,
 	                     .mount = HOST_DEFAULT_MOUNT,
 	                     .foreground = true};
-	const bool has_unit = read_mount_unit(&unit);
+	const bool has_unit = read_mount_units(&unit);
 	char dir[HOST_DIR_BYTES], path[PATH_MAX];
 	struct rfs_err ignored = {0};
 	struct issue_facts cert;
@@ -210,6 +229,8 @@ enum host_loss host_find_loss(struct host *h, const char *data_dir)
 	memcpy(found.data_dir, dir, sizeof(dir));
 	if (has_unit && strcmp(unit.data_dir, dir) == 0) {
 		memcpy(found.mount, unit.mount, sizeof(unit.mount));
+		memcpy(found.further, unit.further, sizeof(unit.further));
+		found.n_further = unit.n_further;
 		found.foreground = false;
 	}
 	if (access(host_data_path(&found, HOST_TLS_DIR "/" HOST_KEY_FILE, path), F_OK) != 0 ||

@@ -58,26 +58,31 @@ int host_resolve_dir(const char *option, const char *path, char dir[HOST_DIR_BYT
 	return 0;
 }
 
-static int parse_dirs(struct host *h, struct rfs_err *err)
+bool host_overlaps_own_files(const struct host *h, const char *mount)
 {
 	static const char *const own[] = {HOST_TLS_DIR, HOST_NODES_DIR, HOST_SAVED_DIR};
-	const char *data_dir = h->choices.data_dir, *mount = h->choices.mount;
 	char path[PATH_MAX];
-	bool overlap;
+	/* With services, the node's user could replace a mount point in the data directory. */
+	bool overlap = host_is_inside(h->data_dir, mount) ||
+	               (!h->foreground &&
+	                (host_is_inside(mount, h->data_dir) || host_is_inside(HOST_ETC_DIR, mount)));
+
+	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
+		overlap |= host_is_inside(mount, host_data_path(h, own[i], path));
+	return overlap;
+}
+
+static int parse_dirs(struct host *h, struct rfs_err *err)
+{
+	const char *data_dir = h->choices.data_dir, *mount = h->choices.mount;
 
 	if (host_resolve_dir("--data-dir", data_dir != NULL ? data_dir : HOST_DEFAULT_DATA_DIR,
 	                     h->data_dir, err) != 0 ||
 	    host_resolve_dir("--mount", mount != NULL ? mount : HOST_DEFAULT_MOUNT, h->mount,
 	                     err) != 0)
 		return err->code;
-	/* With services, the node's user could replace a mount point in the data directory. */
-	overlap = host_is_inside(h->data_dir, h->mount) ||
-	          (!h->foreground && (host_is_inside(h->mount, h->data_dir) ||
-	                              host_is_inside(HOST_ETC_DIR, h->mount) ||
-	                              host_is_inside(HOST_ETC_DIR, h->data_dir)));
-	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
-		overlap |= host_is_inside(h->mount, host_data_path(h, own[i], path));
-	if (overlap)
+	if (host_overlaps_own_files(h, h->mount) ||
+	    (!h->foreground && host_is_inside(HOST_ETC_DIR, h->data_dir)))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--data-dir %s, --mount %s and %s must not contain each other",
 		                   h->data_dir, h->mount, HOST_ETC_DIR);

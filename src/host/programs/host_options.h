@@ -14,5 +14,7 @@ int host_compare_options(const struct host *h, const struct host *saved, struct 
  * to mention in an error. */
 int host_resolve_dir(const char *option, const char *path, char dir[HOST_DIR_BYTES],
                      struct rfs_err *err);
+/* Whether a mount at `mount` would hide the host's data or settings, or would be among them. */
+bool host_overlaps_own_files(const struct host *h, const char *mount);
 
 #endif

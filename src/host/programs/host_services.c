@@ -1,4 +1,4 @@
-/* Runs the node and the mount as systemd services. The packages contain the units
+/* Runs the node and the mounts as systemd services. The packages contain the units
  * (contrib/systemd). A drop-in file for each unit adds what depends on the host. */
 #include <ctype.h>
 #include <errno.h>
@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/utsname.h>
 #include <unistd.h>
+#include "../../base/files.h"
 #include "../../base/fsdir.h"
 #include "../../base/shell_line.h"
 #include "../../process/process.h"
@@ -53,13 +54,17 @@ int host_get_unit_property(const char *unit, const char *name, char value[HOST_P
 
 bool host_name_unit(const struct host *h, enum host_program program, char unit[HOST_UNIT_BYTES])
 {
+	if (program == HOST_MOUNT)
+		return host_name_mount_unit(h->mount, unit);
+	return snprintf(unit, HOST_UNIT_BYTES, HOST_NODE_UNIT "%" PRIu64 ".service", h->id) > 0;
+}
+
+bool host_name_mount_unit(const char *path, char unit[HOST_UNIT_BYTES])
+{
 	struct buf name = {0};
 	int n;
 
-	if (program == HOST_NODE)
-		return snprintf(unit, HOST_UNIT_BYTES, HOST_NODE_UNIT "%" PRIu64 ".service",
-		                h->id) > 0;
-	for (const char *p = h->mount + 1; *p != '\0'; p++) {
+	for (const char *p = path + 1; *p != '\0'; p++) {
 		uint8_t c = (uint8_t)*p;
 
 		if (c == '/')
@@ -135,26 +140,28 @@ int host_check_services(const struct host *h, struct rfs_err *err)
 	return 0;
 }
 
-static void put_drop_in(const struct host *h, enum host_program program, struct buf *text)
+static struct buf begin_drop_in(const struct host *h)
 {
-	char options[HOST_OPTIONS_BYTES];
+	struct buf text = {0};
 
-	buf_printf(text,
+	buf_printf(&text,
 	           "# Written by raftctl. For your own settings, use 'systemctl edit'.\n"
 	           "[Unit]\nRequiresMountsFor=%s\n",
 	           h->data_dir);
-	if (program == HOST_NODE) {
-		buf_printf(text,
-		           "StartLimitIntervalSec=0\n\n[Service]\n"
-		           "# Neither the boot nor the mount waits until the node knows a leader.\n"
-		           "Type=exec\nReadWritePaths=%s\n",
-		           h->data_dir);
-		return;
+	return text;
+}
+
+/* Append the options of a further mount. MORE_OPTIONS is cleared, because an rw there would override an ro. */
+static void put_further_options(const struct further_mount *m, const char *options,
+                                struct buf *text)
+{
+	buf_printf(text, HOST_FURTHER_MARK "%s\nEnvironment=MORE_OPTIONS= \"OPTIONS=", m->options);
+	for (const char *p = options; *p != '\0'; p++) {
+		if (*p == '"' || *p == '%')
+			buf_put_u8(text, *p == '"' ? '\\' : '%');
+		buf_put_u8(text, (uint8_t)*p);
 	}
-	if (host_has_node(h))
-		buf_printf(text, "After=" HOST_NODE_UNIT "%" PRIu64 ".service\n", h->id);
-	host_mount_options(h, options);
-	buf_printf(text, "\n[Service]\nEnvironment=OPTIONS=%s\n", options);
+	buf_printf(text, "\"\n");
 }
 
 static void name_drop_in(const char *unit, char dir[PATH_MAX], char path[PATH_MAX])
@@ -163,19 +170,28 @@ static void name_drop_in(const char *unit, char dir[PATH_MAX], char path[PATH_MA
 	(void)snprintf(path, PATH_MAX, HOST_UNITS_DIR "/%s.d/" HOST_DROP_IN, unit);
 }
 
-static int install_service(const struct host *h, enum host_program program, struct rfs_err *err)
+bool host_has_old_drop_in(const struct host *h)
 {
-	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
-	struct buf text = {0};
+	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX], text[2 * HOST_OPTIONS_BYTES];
+
+	(void)host_name_unit(h, HOST_MOUNT, unit);
+	name_drop_in(unit, dir, path);
+	return !h->foreground && files_read_start(path, text, sizeof(text)) > 0 &&
+	       strstr(text, ",read=available") != NULL;
+}
+
+/* Frees `text`, the contents of the drop-in file. */
+static int install_service(const struct host *h, const char *unit, struct buf *text,
+                           struct rfs_err *err)
+{
+	char dir[PATH_MAX], path[PATH_MAX];
 	int rc;
 
-	(void)host_name_unit(h, program, unit);
 	name_drop_in(unit, dir, path);
-	if (host_make_dir(dir, err) != 0)
-		return err->code;
-	put_drop_in(h, program, &text);
-	rc = host_write_file(path, (const char *)text.data, err);
-	buf_free(&text);
+	rc = host_make_dir(dir, err);
+	if (rc == 0)
+		rc = host_write_file(path, (const char *)text->data, err);
+	buf_free(text);
 	if (rc != 0 || host_systemctl("enable", unit, NULL, err) != 0) /* also reloads all units */
 		return err->code;
 	(void)fsdir_sync(HOST_UNITS_DIR "/multi-user.target.wants");
@@ -183,11 +199,45 @@ static int install_service(const struct host *h, enum host_program program, stru
 	return 0;
 }
 
+static int install_node_service(const struct host *h, struct rfs_err *err)
+{
+	struct buf text = begin_drop_in(h);
+	char unit[HOST_UNIT_BYTES];
+
+	buf_printf(&text,
+	           "StartLimitIntervalSec=0\n\n[Service]\n"
+	           "# Neither the boot nor the mount waits until the node knows a leader.\n"
+	           "Type=exec\nReadWritePaths=%s\n",
+	           h->data_dir);
+	(void)host_name_unit(h, HOST_NODE, unit);
+	return install_service(h, unit, &text, err);
+}
+
+int host_install_mount_service(const struct host *h, const char *path, struct rfs_err *err)
+{
+	const struct further_mount *further = host_find_further(h, path);
+	char unit[HOST_UNIT_BYTES], options[HOST_OPTIONS_BYTES];
+	struct buf text = begin_drop_in(h);
+
+	if (host_has_node(h))
+		buf_printf(&text, "After=" HOST_NODE_UNIT "%" PRIu64 ".service\n", h->id);
+	buf_printf(&text, "\n[Service]\n");
+	host_mount_options(h, path, options);
+	if (further != NULL)
+		put_further_options(further, options, &text);
+	else
+		buf_printf(&text, "Environment=OPTIONS=%s\n", options);
+	(void)host_name_mount_unit(path, unit);
+	return install_service(h, unit, &text, err);
+}
+
 int host_install_services(const struct host *h, struct rfs_err *err)
 {
-	if (host_has_node(h) && install_service(h, HOST_NODE, err) != 0)
-		return err->code;
-	return h->is_witness ? 0 : install_service(h, HOST_MOUNT, err);
+	int rc = host_has_node(h) ? install_node_service(h, err) : 0;
+
+	for (size_t i = 0; rc == 0 && host_mount_at(h, i) != NULL; i++)
+		rc = host_install_mount_service(h, host_mount_at(h, i), err);
+	return rc;
 }
 
 /* ---- the runner ---- */
@@ -215,11 +265,10 @@ return -EIO;
 	return 0;
 }
 
-static int remove_service(const struct host *h, enum host_program program, struct rfs_err *err)
+static int remove_service(const char *unit, struct rfs_err *err)
 {
-	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
+	char dir[PATH_MAX], path[PATH_MAX];
 
-	(void)host_name_unit(h, program, unit);
 	name_drop_in(unit, dir, path);
 	if (stop_service(unit, err) != 0)
 		return err->code;
@@ -235,22 +284,15 @@ int host_renumber_service(const struct host *old, const struct host *h, struct r
 {
 	char unit[HOST_UNIT_BYTES], from[PATH_MAX], to[PATH_MAX], path[PATH_MAX];
 
-	if (remove_service(old, HOST_NODE, err) != 0)
-		return err->code;
 	(void)host_name_unit(old, HOST_NODE, unit);
+	if (remove_service(unit, err) != 0)
+		return err->code;
 	name_drop_in(unit, from, path);
 	(void)host_name_unit(h, HOST_NODE, unit);
 	name_drop_in(unit, to, path);
 	if (rename(from, to) != 0 && errno != ENOENT)
 		return host_errno(err, "rename", from);
 	return host_install_services(h, err);
-}
-
-static int remove_services(const struct host *h, struct rfs_err *err)
-{
-	if (!h->is_witness && remove_service(h, HOST_MOUNT, err) != 0)
-		return err->code;
-	return h->id != 0 ? remove_service(h, HOST_NODE, err) : 0;
 }
 
 /* Append the value of the variable `name`, such as "OPTIONS=", and a comma. `environment` is the
@@ -273,7 +315,7 @@ static void put_variable(struct buf *out, const char *environment, const char *n
 	}
 }
 
-int host_get_service_options(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
+int host_get_service_options(const char *path, char options[HOST_ALL_OPTIONS_BYTES],
                              struct rfs_err *err)
 {
 	char unit[HOST_UNIT_BYTES], environment[HOST_ALL_OPTIONS_BYTES];
@@ -281,7 +323,7 @@ int host_get_service_options(const struct host *h, char options[HOST_ALL_OPTIONS
 	struct buf list = {0};
 	int code = 0;
 
-	(void)host_name_unit(h, HOST_MOUNT, unit);
+	(void)host_name_mount_unit(path, unit);
 	(void)host_systemctl("daemon-reload", NULL, NULL,
 	                     NULL); /* somebody may have edited the unit */
 	if (process_run(argv, environment, sizeof(environment), &code, err) != 0)
@@ -297,19 +339,15 @@ int host_get_service_options(const struct host *h, char options[HOST_ALL_OPTIONS
 	return 0;
 }
 
-int host_services(const struct host *h, enum runner_action action, enum host_program program,
-                  struct rfs_err *err)
+static int control_unit(enum runner_action action, const char *unit, struct rfs_err *err)
 {
-	char unit[HOST_UNIT_BYTES];
-
-	(void)host_name_unit(h, program, unit);
 	switch (action) {
 	case RUNNER_START:
 		(void)host_systemctl("reset-failed", unit, NULL, NULL);
 		return host_systemctl("start", unit, "--no-block", err);
 	case RUNNER_STOP: return stop_service(unit, err);
 	case RUNNER_CHECK: return check_service(unit, err);
-	case RUNNER_REMOVE: return remove_services(h, err);
+	case RUNNER_REMOVE: return remove_service(unit, err);
 	case RUNNER_CAN_HAND_OVER: break;
 	case RUNNER_HAND_OVER:
 		if (host_systemctl("reload", unit, NULL, NULL) != 0) {
@@ -320,4 +358,38 @@ return -EIO;
 		break;
 	}
 	return 0;
+}
+
+int host_service_mount(enum runner_action action, const char *path, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES];
+
+	(void)host_name_mount_unit(path, unit);
+	return control_unit(action, unit, err);
+}
+
+static int control_all_mounts(const struct host *h, enum runner_action action, struct rfs_err *err)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && host_mount_at(h, i) != NULL; i++)
+		rc = host_service_mount(action, host_mount_at(h, i), err);
+	return rc;
+}
+
+int host_services(const struct host *h, enum runner_action action, enum host_program program,
+                  struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES];
+
+	if (action == RUNNER_REMOVE) {
+		(void)host_name_unit(h, HOST_NODE, unit);
+		if (control_all_mounts(h, action, err) != 0)
+			return err->code;
+		return h->id != 0 ? remove_service(unit, err) : 0;
+	}
+	if (program == HOST_MOUNT && (action == RUNNER_START || action == RUNNER_STOP))
+		return control_all_mounts(h, action, err);
+	(void)host_name_unit(h, program, unit);
+	return control_unit(action, unit, err);
 }

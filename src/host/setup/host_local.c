@@ -100,9 +100,9 @@ static struct fence_facts read_fence(const struct host *h)
 	return fence_facts_read(host_node_path(h, dir));
 }
 
-static bool has_mount(const struct host *h, bool must_be_fresh)
+static bool has_mount(const char *path, bool must_be_fresh)
 {
-	return must_be_fresh ? host_mount_is_fresh(h) : host_probe_mount(h) == 0;
+	return must_be_fresh ? host_mount_is_fresh(path) : host_probe_mount(path) == 0;
 }
 
 /* ---- the node's data ---- */

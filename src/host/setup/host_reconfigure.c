@@ -133,7 +133,7 @@ static int write_settings(struct host *h, enum host_loss loss, struct rfs_err *e
 
 static int start_programs(const struct host *h, struct rfs_err *err)
 {
-	if (host_create_mount_point(h, err) != 0 ||
+	if (host_create_mount_points(h, err) != 0 ||
 	    (!h->foreground && host_install_services(h, err) != 0) ||
 	    (host_has_node(h) && host_control(h, RUNNER_START, HOST_NODE, err) != 0) ||
 	    host_control(h, RUNNER_START, HOST_MOUNT, err) != 0)

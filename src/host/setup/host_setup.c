@@ -30,6 +30,7 @@
 #include "../state/host_mount_point.h"
 #include "../state/host_origin.h"
 #include "../state/host_permanent.h"
+#include "../state/host_saved_copies.h"
 #include "../state/old_data.h"
 
 #define REVOKED_TEXT                                                                               \
@@ -72,6 +73,10 @@ static int leave_lost_cluster(struct host *h, struct host *saved, struct rfs_err
 		memcpy(h->data_dir, saved->data_dir, sizeof(h->data_dir));
 	if (h->choices.mount == NULL)
 		memcpy(h->mount, saved->mount, sizeof(h->mount));
+	for (size_t i = 0; i < saved->n_further; i++)
+		if (!host_is_inside(saved->further[i].path, h->mount) &&
+		    !host_is_inside(h->mount, saved->further[i].path))
+			h->further[h->n_further++] = saved->further[i];
 	return 0;
 }
 
@@ -123,7 +128,7 @@ static int check_new_host(const struct attempt *a, struct rfs_err *err)
 	    (host_has_node(h) && (host_check_name(h, err) != 0 || host_check_listen(h, err) != 0)) ||
 	    (host_has_data(h) && host_choose_api_port(h, err) != 0) || host_check_page(h, err) != 0)
 		return err->code;
-	return h->is_witness ? 0 : host_check_mount_point(h, err);
+	return h->is_witness ? 0 : host_check_mount_point(h->mount, "Choose another directory with --mount DIR", err);
 }
 
 /* ---- the steps ---- */
@@ -207,7 +212,7 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	const struct host_setup *setup = a->setup;
 	struct host *h = a->host;
 
-	if (host_create_mount_point(h, err) != 0 ||
+	if (host_create_mount_points(h, err) != 0 ||
 	    (!a->is_continued && create_files(a, err) != 0) ||
 	    (host_has_node(h) && setup->contact != NULL &&
 	     host_check_address_unused(h, err) != 0) ||
@@ -222,6 +227,7 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	    host_wait_for_fresh_mount(h, err) != 0)
 		return err->code;
 	a->is_in_use = true;
+	host_wait_for_further_mounts(h);
 	host_backups_set_up(h, h->choices.backups);
 	h->state = HOST_READY;
 	return host_save(h, err);
@@ -307,7 +313,8 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 
 	if (a->setup->check_cluster != NULL && a->setup->check_cluster(h, a->setup->ctx, err) != 0)
 		return err->code;
-	if (host_create_mount_point(h, err) != 0 || prepare_runner(a, err) != 0 ||
+	host_delete_old_copy(h);
+	if (host_create_mount_points(h, err) != 0 || prepare_runner(a, err) != 0 ||
 	    (host_has_node(h) && host_control(h, RUNNER_START, HOST_NODE, err) != 0) ||
 	    host_control(h, RUNNER_START, HOST_MOUNT, err) != 0)
 		return err->code;
@@ -364,6 +371,8 @@ int host_take_down(const struct host *h, bool is_clone, struct rfs_err *err)
 	host_backups_remove(h);
 	if (host_control(h, RUNNER_REMOVE, HOST_NODE, err) != 0)
 		return err->code;
+	for (size_t i = 0; i < h->n_further; i++)
+		dialog_report(h->dialog, "unmounted %s", h->further[i].path);
 	if (h->is_witness)
 		dialog_report(h->dialog, "stopped the witness");
 	else

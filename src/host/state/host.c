@@ -21,12 +21,6 @@ int host_parse_number(const char *option, const char *text, uint64_t min, uint64
 	                   option, text, ull(min), ull(max));
 }
 
-void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES])
-{
-	(void)h;
-	(void)snprintf(options, HOST_OPTIONS_BYTES, "%s", geteuid() == 0 ? "allow_other" : "rw");
-}
-
 int host_check_interrupt(struct rfs_err *err)
 {
 	return interrupts_pending() ? rfs_err_set(err, -EINTR, "interrupted") : 0;

@@ -1,5 +1,5 @@
 /* A host is a machine that `raftctl init` or `raftctl join` has set up: it has a certificate, a mount, and usually a
- * node. This folder sets hosts up, changes them, and takes them down again.
+ * node. `raftctl mount add` gives it further mounts. This folder sets hosts up, changes them, and takes them down again.
  *
  * Each command is a series of steps, and each step can be repeated. So a command that was killed continues when it is
  * typed again. A command first finds and locks its host (programs/host_command.h), then checks, and only then changes
@@ -10,7 +10,7 @@
  *   addresses/   chooses and checks the node's addresses, and detects clones
  *   procedures/  the order of checks, requests and waits in join, rebuild, leave, move and the changes of members. They
  *                have no clock, file or process of their own, so the simulator runs them too (tests/sim/machines.c)
- *   programs/    the data directory, and the node and the mount as systemd services or as children
+ *   programs/    the data directory, and the node and the mounts as systemd services or as children
  *   backups/     the daily backups
  *   setup/       the whole commands on this machine, and host_local.h, the real machine
  *
@@ -30,7 +30,9 @@
 #include "host_layout.h"
 
 #define HOST_DIR_BYTES         1024
-#define HOST_OPTIONS_BYTES     (HOST_DIR_BYTES + 64)
+#define HOST_FURTHER_MAX       16
+#define HOST_GIVEN_BYTES       1024 /* the options of `raftctl mount add` */
+#define HOST_OPTIONS_BYTES     (HOST_GIVEN_BYTES + 2 * HOST_DIR_BYTES + 64)
 #define HOST_ALL_OPTIONS_BYTES 8192 /* with the options that the administrator has added */
 
 enum host_state {
@@ -42,13 +44,14 @@ enum host_state {
 
 enum host_program { HOST_NODE, HOST_MOUNT, HOST_PROGRAMS };
 
-/* What host_control() does with a program. The numbers are sent to raftctl of other releases. */
+/* What host_control() does with a program. For HOST_MOUNT, the first two act on all mounts of the host, and the others
+ * on its main mount. The numbers are sent to raftctl of other releases. */
 enum runner_action {
 	/* Unless it runs, or is the mount of a witness. Does not wait for an answer. */
 	RUNNER_START = 1,
 	RUNNER_STOP, /* if it runs, and wait for its end */
 	RUNNER_CHECK,         /* return an error if it has failed since its start */
-	RUNNER_REMOVE,        /* stop both programs permanently */
+	RUNNER_REMOVE,        /* stop all programs permanently */
 	RUNNER_CAN_HAND_OVER, /* does nothing; the raftctl of release 1.3.0 sends it before a handover */
 	RUNNER_HAND_OVER, /* start the installed raftfs, and wait until it has taken the mount over */
 };
@@ -61,6 +64,13 @@ struct host_choices {
 	const char *backup; /* that `init` restores */
 	bool foreground, mount_only;
 	struct config_tls_given tls;
+};
+
+/* A mount that `raftctl mount add` has added. */
+struct further_mount {
+	char path[HOST_DIR_BYTES];      /* absolute, without links */
+	char options[HOST_GIVEN_BYTES]; /* as the user gave them; see host_mount_options() */
+	unsigned created_dirs;          /* this many directories at the end of `path` did not exist before */
 };
 
 struct host;
@@ -91,6 +101,8 @@ struct host {
 	bool is_witness; /* the node has no data, and the host has neither a mount nor backups */
 	bool foreground;
 	bool created_data_dir, created_mount; /* these directories did not exist before */
+	struct further_mount further[HOST_FURTHER_MAX];
+	size_t n_further;
 
 	uint16_t api_port;  /* port of etcd's API, only known during init and join; 0: none */
 	bool is_mount_only; /* only during join: --mount-only or the token says so */
@@ -133,7 +145,6 @@ static inline int host_control(const struct host *h, enum runner_action action,
 /* Parse the user's choice `text` for `option`. Leaves *out unchanged if `text` is NULL. */
 int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max,
                       uint64_t *out, struct rfs_err *err);
-void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES]);
 int host_check_interrupt(struct rfs_err *err); /* for procedures: machine_check_interrupt() */
 /* Take the result `rc` of dialog_confirm(). If the user has declined, say so at once, before any step is undone, and
  * return -ECANCELED without a message. */
@@ -154,6 +165,20 @@ bool host_dir_is_empty(const char *dir);
 int host_make_dir(const char *dir, struct rfs_err *err);
 /* Replace a file atomically. Everybody may read the file. */
 int host_write_file(const char *path, const char *text, struct rfs_err *err);
+
+/* ---- host_mounts.c: the main mount, which init or join has set up, and the further ones ---- */
+
+/* Returns the path of mount number `i`, or NULL after the last one. The main mount is the first. A witness has none. */
+const char *host_mount_at(const struct host *h, size_t i);
+/* Returns the path of the mount that contains `path` or is at `path`, or NULL. */
+const char *host_find_mount_around(const struct host *h, const char *path);
+bool host_has_mount_at(const struct host *h, const char *path);
+const struct further_mount *host_find_further(const struct host *h, const char *path); /* or NULL */
+/* Get the options that raftctl gives to the raftfs of the mount at `path`. */
+void host_mount_options(const struct host *h, const char *path, char options[HOST_OPTIONS_BYTES]);
+/* Get the value of the last option in `list` that begins with `name`, such as "subdir=". Returns false if there is
+ * none. */
+bool host_get_option(const char *list, const char *name, char value[HOST_GIVEN_BYTES]);
 
 /* ---- host_record.c: the file host.json, which records how this host was set up ---- */
 

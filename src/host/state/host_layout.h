@@ -10,7 +10,7 @@
 /* In the data directory: */
 #define HOST_TLS_DIR        "tls"     /* keys and certificates (src/tls/host_files.h) */
 #define HOST_NODES_DIR      "nodes"   /* nodes/ID has the log and the state of the node */
-#define HOST_SAVED_DIR      "saved"   /* the mount's copy of the files, on a host without a node */
+#define HOST_SAVED_DIR      "saved"   /* the saved copies of the mounts (host_saved_copies.h) */
 #define HOST_CONTROL_SOCKET "control" /* exists while `--foreground` runs */
 #define HOST_NEW_TLS_DIR    "tls.new" /* from `raftctl rejoin`, until it replaces HOST_TLS_DIR */
 #define HOST_REJOIN_MARK    ".rejoin" /* an empty directory: `raftctl rejoin` has not finished */
@@ -32,6 +32,8 @@
 #define HOST_MOUNT_UNIT "raftfs@" /* prefix of a unit name such as raftfs@mnt-raft.service */
 #define HOST_UNITS_DIR  "/etc/systemd/system"
 #define HOST_DROP_IN    "10-raftctl.conf" /* in HOST_UNITS_DIR/UNIT.d */
+/* Only in the HOST_DROP_IN of a further mount. The user's options follow on the same line. */
+#define HOST_FURTHER_MARK "# raftctl mount add: "
 
 #define HOST_BACKUP_TIMER   "raftfs-backup.timer"
 #define HOST_BACKUP_SERVICE "raftfs-backup.service"

@@ -34,8 +34,8 @@ struct host_machine {
 	int (*check_cluster_file)(const struct host *h, struct rfs_err *err);
 	struct datadir_lock_state (*probe_node)(const struct host *h);
 	struct fence_facts (*read_fence)(const struct host *h);
-	/* Whether the mount responds. With `must_be_fresh`, a majority must also confirm its reads. */
-	bool (*has_mount)(const struct host *h, bool must_be_fresh);
+	/* Whether the mount at `path` responds. With `must_be_fresh`, it must also reach a leader. */
+	bool (*has_mount)(const char *path, bool must_be_fresh);
 	int (*probe_address)(const char *host); /* as listen_probe() */
 
 	/* ---- changing ---- */

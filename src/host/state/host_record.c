@@ -36,6 +36,24 @@ static bool get_state(const json_t *record, enum host_state *state)
 	return false;
 }
 
+/* Most records have no list of further mounts. */
+static bool get_further_mounts(struct host *h, const json_t *list)
+{
+	h->n_further = 0;
+	if ((list != NULL && !json_is_array(list)) || json_array_size(list) > HOST_FURTHER_MAX)
+		return false;
+	for (; h->n_further < json_array_size(list); h->n_further++) {
+		const json_t *item = json_array_get(list, h->n_further);
+		struct further_mount *m = &h->further[h->n_further];
+
+		m->created_dirs = (unsigned)json_integer_value(json_object_get(item, "created_dirs"));
+		if (!get_text(item, "path", m->path, sizeof(m->path)) || m->path[0] != '/' ||
+		    !get_text(item, "options", m->options, sizeof(m->options)))
+			return false;
+	}
+	return true;
+}
+
 static bool parse_record(struct host *h, const json_t *record)
 {
 	h->id = (raft_id)json_integer_value(json_object_get(record, "id"));
@@ -48,6 +66,7 @@ static bool parse_record(struct host *h, const json_t *record)
 	if (!get_text(record, "listen", h->listen, sizeof(h->listen)))
 		h->listen[0] = '\0';
 	return get_state(record, &h->state) &&
+	       get_further_mounts(h, json_object_get(record, "further_mounts")) &&
 	       get_text(record, "origin", h->origin, sizeof(h->origin)) &&
 	       get_text(record, "data_dir", h->data_dir, sizeof(h->data_dir)) &&
 	       get_text(record, "mount", h->mount, sizeof(h->mount)) &&
@@ -101,16 +120,28 @@ int host_load(struct host *h, const char *dir, struct rfs_err *err)
 	return rc;
 }
 
+/* Returns NULL if the host has no further mount. */
+static json_t *pack_further_mounts(const struct host *h)
+{
+	json_t *list = h->n_further > 0 ? json_array() : NULL;
+
+	for (const struct further_mount *m = h->further; m < h->further + h->n_further; m++)
+		(void)json_array_append_new(list, json_pack("{s:s, s:s, s:i}", "path", m->path,
+		                                            "options", m->options, "created_dirs",
+		                                            (int)m->created_dirs));
+	return list;
+}
+
 int host_save(const struct host *h, struct rfs_err *err)
 {
 	json_t *record = json_pack(
-	        "{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:b, s:s, s:b, s:s*}", "state",
+	        "{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:b, s:s, s:b, s:s*, s:o*}", "state",
 	        state_names[h->state], "origin", h->origin, "data_dir", h->data_dir, "mount",
 	        h->mount, "address", h->address, "name", h->name, "cluster", h->cluster, "id",
 	        (json_int_t)h->id, "foreground", h->foreground, "created_data_dir",
 	        h->created_data_dir, "created_mount", h->created_mount, "first_authority",
 	        h->first_authority, "witness", h->is_witness, "listen",
-	        h->listen[0] != '\0' ? h->listen : NULL);
+	        h->listen[0] != '\0' ? h->listen : NULL, "further_mounts", pack_further_mounts(h));
 	char *text = json_dumps(record, JSON_INDENT(2)), path[PATH_MAX];
 	int rc = text != NULL
 	                 ? host_write_file(host_config_path(h, HOST_RECORD_FILE, path), text, err)

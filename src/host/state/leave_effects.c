@@ -36,6 +36,7 @@ struct effects {
 	const struct host *host;
 	/* The connection to the cluster. NULL if the host has no usable certificate or cluster file. */
 	struct cluster *cluster;
+	const char *path; /* of the mount */
 	/* The id of the mount's session with the cluster. 0 if it has none, or if the id is not known. */
 	uint64_t session;
 	struct statx mount;
@@ -239,7 +240,7 @@ static void find_programs(struct effects *e)
 	uint64_t pid;
 	DIR *proc;
 
-	if (!stat_cached(AT_FDCWD, e->host->mount, &e->mount) ||
+	if (!stat_cached(AT_FDCWD, e->path, &e->mount) ||
 	    !(e->mount.stx_attributes & STATX_ATTR_MOUNT_ROOT) || (proc = opendir("/proc")) == NULL)
 		return;
 	while ((entry = readdir(proc)) != NULL)
@@ -274,7 +275,7 @@ static void find_session(struct effects *e, const struct survey *s)
 		const struct wire_mount *m = &mounts.at[i];
 
 		if (mount_is_running(m) && strcmp(m->host, name) == 0 &&
-		    strcmp(m->mount_point, e->host->mount) == 0)
+		    strcmp(m->mount_point, e->path) == 0)
 			e->session = m->session;
 	}
 	free(mounts.at);
@@ -304,9 +305,7 @@ static void print_mount(struct effects *e, const struct survey *s)
 {
 	const struct host *h = e->host;
 
-	if (h->is_witness)
-		return;
-	dialog_report(h->dialog, "- %s is unmounted", h->mount);
+	dialog_report(h->dialog, "- %s is unmounted", e->path);
 	find_programs(e);
 	if (e->n_files > 0 && s != NULL && tolerance_of_survey(s).reaches_leader)
 		find_session(e, s);
@@ -327,6 +326,20 @@ static void print_mount(struct effects *e, const struct survey *s)
 		free(e->files[i].path);
 }
 
+/* Returns whether programs use a mount. `cluster` and `s` may be NULL. */
+static bool print_mounts(const struct host *h, struct cluster *cluster, const struct survey *s)
+{
+	bool is_used = false;
+
+	for (size_t i = 0; host_mount_at(h, i) != NULL; i++) {
+		struct effects e = {.host = h, .cluster = cluster, .path = host_mount_at(h, i)};
+
+		print_mount(&e, s);
+		is_used |= e.programs.n > 0;
+	}
+	return is_used;
+}
+
 static void print_left_changes(const struct host *h)
 {
 	const struct fence_facts fence = h->machine->read_fence(h);
@@ -345,11 +358,10 @@ static void print_left_changes(const struct host *h)
 
 bool leave_print_effects(const struct host *h)
 {
-	struct effects e = {.host = h, .cluster = host_connect(h, NULL)};
-	const struct survey *s =
-	        e.cluster != NULL ? cluster_survey(e.cluster, SURVEY_MS, GRACE_MS) : NULL;
+	struct cluster *c = host_connect(h, NULL);
+	const struct survey *s = c != NULL ? cluster_survey(c, SURVEY_MS, GRACE_MS) : NULL;
 	unsigned connections = 0;
-	bool votes = false;
+	bool votes = false, is_used;
 
 	dialog_report(h->dialog, "when %s leaves cluster %s:", h->name, h->cluster);
 	if (host_has_node(h) && host_is_revoked(h)) {
@@ -375,14 +387,13 @@ bool leave_print_effects(const struct host *h)
 		dialog_report(h->dialog,
 		              "- this host's certificate is revoked, which also affects its "
 		              "templates and clones. To keep it valid for them, add --clone");
-	print_mount(&e, s);
-	host_disconnect(h, e.cluster);
-	return votes || connections > 0 || e.programs.n > 0;
+	is_used = print_mounts(h, c, s);
+	host_disconnect(h, c);
+	return votes || connections > 0 || is_used;
 }
 
 bool leave_print_local_effects(const struct host *h)
 {
-	struct effects e = {.host = h};
 	const bool has_node = host_has_node(h);
 
 	dialog_report(h->dialog, "when this machine stops being the host %s:", h->name);
@@ -391,6 +402,5 @@ bool leave_print_local_effects(const struct host *h)
 		              "- node %llu stays a member. Unless another machine runs it, the "
 		              "node will be down",
 		              ull(h->id));
-	print_mount(&e, NULL);
-	return has_node || e.programs.n > 0;
+	return print_mounts(h, NULL, NULL) || has_node;
 }

@@ -87,14 +87,12 @@ static void note_node(struct search *s, const char *nodes_dir, const char *name)
 
 static void note_renamed(struct search *s, const char *data_dir, const char *name)
 {
-	const bool has_saved_copy = s->host->state == HOST_READY && !host_has_node(s->host);
 	char dir[DATADIR_PATH_MAX];
 
 	(void)datadir_path(dir, data_dir, name);
 	if (text_has_prefix(name, HOST_NODES_DIR "."))
 		scan_dir(s, dir, note_node);
-	else if (text_has_prefix(name, HOST_SAVED_DIR ".") && !has_saved_copy &&
-	         !host_dir_is_empty(dir))
+	else if (text_has_prefix(name, HOST_SAVED_DIR ".") && !host_dir_is_empty(dir))
 		(void)note_item(s->found, OLD_SAVED_COPY, dir, "");
 	else if (text_has_prefix(name, HOST_TLS_DIR ".") && datadir_has(dir, HOST_CA_KEY_FILE))
 		(void)note_item(s->found, OLD_AUTHORITY_KEY, dir, "");

@@ -1,4 +1,4 @@
-/* The command 'raftctl upgrade': replaces the mount and the node by the installed programs. */
+/* The command 'raftctl upgrade': replaces the mounts and the node by the installed programs. */
 #include "../../host/programs/host_command.h"
 #include "../../host/setup/host_changes.h"
 #include "on_host.h"
@@ -48,11 +48,15 @@ static const char details[] =
         "  ./install.sh && raftctl upgrade\n"
         "\n"
         "Run this on one host at a time. It checks that the cluster can do without this node,\n"
-        "hands the mount over to the installed raftfs, restarts the node, and waits until the\n"
+        "hands each mount over to the installed raftfs, restarts the node, and waits until the\n"
         "node has caught up. Programs keep their open files and locks, and only notice a pause.\n"
         "If the handover fails, the old raftfs continues. At the end, the command names the\n"
         "hosts whose node or mount still runs an older version. It also restarts the running\n"
         "raftfs-sync@ services.\n"
+        "\n"
+        "Up to release 1.3.0, the main mount served old data in an outage. Now its calls wait,\n"
+        "and the command deletes its saved copy. For programs that must keep reading, see\n"
+        "'raftctl mount --help'.\n"
         "\n"
         "Nothing is changed, even with --force, if the installed raftd or raftfs cannot start,\n"
         "or if a running node is older than release 1.3.0 or is pinned below protocol version 9.\n"
@@ -75,7 +79,7 @@ static const char details[] =
 const struct ctl_command cmd_upgrade = {
         .name = "upgrade",
         .operands = "",
-        .summary = "switch this host's node and mount to the installed version",
+        .summary = "switch this host's node and mounts to the installed version",
         .details = details,
         .ignores = CTL_OPTIONS_NOT_FOR_HOST,
         .options = options,

@@ -189,6 +189,7 @@ int ctl_run_on_host(struct ctl *ctl,
 	                 .caller = &caller,
 	                 .timeout_ms = ctl->cluster->timeout_ms,
 	                 .machine = &host_local};
+	const bool refuses_json = (args->command->ignores & CTL_OPTION_JSON) != 0;
 	struct rfs_err err = {0};
 	int status = CTL_DONE;
 
@@ -198,11 +199,12 @@ int ctl_run_on_host(struct ctl *ctl,
 	if (h.choices.foreground)
 		(void)dup2(STDOUT_FILENO, STDERR_FILENO);
 	if (args->target.file != args->target.data_dir || args->target.n_endpoints > 0 ||
-	    args->json)
+	    (args->json && refuses_json))
 		return ctl_error(ctl, CTL_USAGE,
-		                 "%s does not work with --cluster, --endpoint or --json. To "
+		                 "%s does not work with --cluster%s. To "
 		                 "specify this host's data directory, use --data-dir DIR",
-		                 args->command->name);
+		                 args->command->name,
+		                 refuses_json ? ", --endpoint or --json" : " or --endpoint");
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	(void)umask(022); /* the node's user must be able to enter directories created here */
 	interrupts_catch_stop_signals();

@@ -55,7 +55,7 @@ TAKE_KEYS = [
     ("destroy {file} --yes", "^{key}/file: destroyed", [("ls {key}", r"\A\Z")]),
     ("log {file}", "removed +{key}/file", []),
 ]
-TAKE_NO_KEY = """reconfigure
+TAKE_NO_KEY = """reconfigure mount
 init join token upgrade move leave status doctor monitor top leader snapshot backups backup restore check member transfer
     rebuild recover merge config cert group whoami demo cluster bench suspend shell connect getleader
     drill switchover takeover rejoin split prefer""".split()

@@ -93,6 +93,9 @@ rebuild x | too many
 reconfigure x | too many
 move --listen | needs a value
 upgrade x | too many
+mount frob | frob
+mount add | PATH
+mount list -o ro | only 'mount add'
 drill a b | too many
 drill -- true | specify DIR
 switchover | too few
