@@ -84,7 +84,7 @@ def test_a_new_node_that_cannot_connect_to_the_leader(env):
 def test_a_mount_that_hangs_or_is_dead(env):
     with own_cluster(env) as cluster:
         doctor, mount = Doctor(env, cluster.toml), cluster.mount("with space")
-        cluster.mount("local", "read=local")
+        cluster.mount("local", "ro,read=local")
         mount.proc.signal(signal.SIGSTOP)
         doctor.finds("problem mount: .*with space is not responding", "ok mount: .*local")
         mount.proc.kill()

@@ -207,12 +207,14 @@ def open_saved(env, sample):
     own_network()
     manifest = unpack(sample, env.dir)
     with SampleCluster(env.dir, 1) as cluster:
-        mount = cluster.mount("saver", f"acl,read=available,patience=2,saved={env.dir}/saved")
+        mount = cluster.mount("saver", f"ro,acl,read=available,patience=2,saved={env.dir}/saved")
         compare(describe_saved(mount, "table" in manifest), manifest, "the saved copy without a node")
         check(is_stale(mount.path), "the saved copy is not marked as stale")
         cluster.start()
         wait_normal(mount)
-        change_files(mount.path, manifest)
+        writer = cluster.mount("writer", "acl")
+        change_files(writer.path, manifest)
+        writer.stop()
         if not is_since(release_of(sample), "0.2.0"):
             check_history_is_off(cluster.output)
         join_empty_node(cluster)

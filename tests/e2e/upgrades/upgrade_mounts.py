@@ -2,13 +2,18 @@
 
 import fcntl
 import signal
+import subprocess
 
 import harness
+from bystanders import mounts_at
+from doctor import Doctor
 from handover_scenarios import move_without_a_quorum, outlast_two_handovers
 from handovers import hand_over, raftfs_of, status_of, take_over
 from harness import Mount, check, equal, limit, text_of, wait_for
 from lock_checks import try_flock, try_lockf
+from managed import ManagedCluster
 from releases import LAST_RELEASE, RELEASES, number_of_today, programs_in, programs_of, release
+from upgrading import TODAY, installed_on, programs_on, switch_host
 
 LAST, OLDER = LAST_RELEASE, RELEASES[-2]
 NOT_TAKEN = 5
@@ -80,6 +85,61 @@ def test_an_upgrade_needs_no_quorum_if_the_kernel_checks_modes(env):
         hand_over(m)
         c.resume(1)
         equal(version_of(m), number_of_today(), "the release")
+
+
+@limit(180)
+def test_a_host_of_the_last_release_gets_the_new_default_without_unmounting(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, web, site = cluster.host("a"), cluster.host("web"), env.dir / "site"
+        with release(LAST):
+            a.init()
+            a.ctl("set", "key", "old")
+            invitation = a.invite("--role", "client")
+        with installed_on(web, programs_of(LAST)):
+            web.join(invitation, "--mount-only")
+        wait_for((web.data / "saved/copy").exists, 15, "the saved copy of the last release")
+        before = status_of(web, "session"), mounts_at(web.mount)
+        with open(web / "held", "wb", buffering=0) as held:
+            fcntl.flock(held, fcntl.LOCK_EX)
+            said = switch_host(web, TODAY)
+            equal((held.write(b"x"), try_flock(a / "held")), (1, "EAGAIN"), "a write, and the lock")
+        equal((status_of(web, "session"), mounts_at(web.mount)), before, "the session and the mounts")
+        for words in "the default has changed", "raftctl mount add PATH -o ro,read=available", "deleted the saved copy":
+            check(words in said, f"upgrade does not print '{words}': {said}")
+        equal((status_of(web, "reads"), (web.data / "saved").exists()), ("linearizable", False), "the read mode, and the saved copy")
+
+        a.stop()
+        reader = subprocess.Popen(["cat", web / "key"], stdout=subprocess.PIPE)
+        try:
+            wait_for(lambda: "cat" in (web / ".raft/status").read_text().partition("waiting_call:")[2], 30, "the read to wait")
+            a.start()
+            equal(reader.communicate(timeout=30)[0], b"old", "what the program reads after the outage")
+        finally:
+            reader.kill()
+            reader.wait()
+
+        doctor = Doctor(env, web.toml)
+        doctor.finds("warning mount: .* ignores its stored option read=available.* -> restart .*--foreground")
+        check("Restart it first" in web.ctl("mount", "add", site, code=1), "mount add does not name the old raftctl")
+        web.stop()
+        with programs_in(programs_on(web)):
+            web.start()
+        web.ctl("mount", "add", site, "-o", "ro,read=available")
+        equal((site / "key").read_text(), "old", "a read in the new mount")
+        check("ignores" not in doctor.healthy(), "doctor still warns of the option")
+
+
+@limit(90)
+def test_a_restart_with_the_new_release_deletes_the_old_saved_copy(env):
+    """That is how a container is upgraded."""
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        with release(LAST):
+            a = cluster.host("a").init()
+            web = cluster.host("web").join(a.invite("--role", "client"), "--mount-only")
+        wait_for((web.data / "saved/copy").exists, 15, "the saved copy of the last release")
+        web.stop()
+        web.start()
+        equal((status_of(web, "reads"), (web.data / "saved").exists()), ("linearizable", False), "the read mode, and the saved copy")
 
 
 def renumbered(env):
