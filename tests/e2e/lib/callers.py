@@ -31,7 +31,8 @@ def serve_calls(connection):
 
 
 class Caller:
-    """Calls functions in a child process. They must be built in, or be defined at the top level of a module."""
+    """Calls functions in a child process. They must be built in, or be defined at the top level of a module.
+    The process inherits the input of each Console, so Console.end() needs all Callers to be older."""
 
     def __init__(self):
         self.connection, of_child = multiprocessing.Pipe()

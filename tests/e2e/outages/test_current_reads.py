@@ -105,7 +105,7 @@ def test_a_write_that_has_waited_does_not_change_a_file_that_has_lost_its_name(e
                 app.begin(write_once, fds[name], b"+late")
             else:
                 app.begin(append if "append" in name else overwrite, site.here / name / "f", "+late")
-        all_wait(calls)
+        all_wait(calls, 1.5)  # a shorter wait counts as an ordinary race with the removal
         for name in names:
             if "removed" in name:
                 os.unlink(site.there / name / "f")

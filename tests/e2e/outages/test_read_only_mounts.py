@@ -76,7 +76,7 @@ def test_a_saved_copy_serves_nothing_older_than_the_mount_has_read(env):
 @limit(90)
 def test_sqlite_queries_the_copy_while_it_waits_in_the_mount_beside_it(env):
     with OutageSite(env, files={"lock": ""}) as site:
-        copy, other = site.mount_copy(), sqlite(site.there / "db")
+        copy, locker, other = site.mount_copy(), site.caller(), sqlite(site.there / "db")
         equal(other("create table t(x); insert into t values (1);"), "", "creating the database")
         # The other mount unlocks in the background. A saved copy with its lock may show half of a transaction.
         wait_for(lambda: json.loads(site.ctl("lock", "list", "--json").stdout) == [], 10, "the release of the locks")
@@ -87,7 +87,7 @@ def test_sqlite_queries_the_copy_while_it_waits_in_the_mount_beside_it(env):
         equal(stale("select x from t;", 10), "1", "a query of the copy")
         with open(copy / "lock") as f:
             fcntl.flock(f, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        equal(site.caller()(try_flock, copy / "lock"), "EROFS", "an exclusive lock in the copy")
+        equal(locker(try_flock, copy / "lock"), "EROFS", "an exclusive lock in the copy")
         all_wait({"the query in the other mount": current})
         site.end_outage()
         equal(current.result("the query"), "1", "the query that has waited")

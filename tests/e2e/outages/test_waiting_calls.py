@@ -112,11 +112,10 @@ def check_nothing_times_out(env, seconds):
         fd = writer(os.open, site.here / "log", APPEND)
         site.begin_outage()
         shells = {"test -e": f"test -e {site.here / 'maintenance'} && echo found", "glob": f"basename {site.here / 'conf.d'}/*"}
-        calls = {name: Console(["bash"], "echo {}").begin(command) for name, command in shells.items()}
-        calls["page fault"] = mapper.begin(store_in_an_unread_page)
-        calls["write"] = writer.begin(write_once, fd, b"+new")
+        calls = {"page fault": mapper.begin(store_in_an_unread_page), "write": writer.begin(write_once, fd, b"+new")}
         calls["openat2"] = site.caller().begin(create_with_openat2, site.here / "modes/new")
         calls["fchmodat2"] = site.caller().begin(close_to_others, site.here / "modes/f")
+        calls.update({name: Console(["bash"], "echo {}").begin(command) for name, command in shells.items()})
         all_wait(calls, seconds)
         site.end_outage()
         equal(results_of(calls), {"test -e": "found", "glob": "deny", "page fault": None, "write": 4, "openat2": None, "fchmodat2": None},
@@ -142,12 +141,12 @@ def test_with_a_timeout_each_call_waits_that_long_and_then_fails(env):
     timeout = slow(2)
     with OutageSite(env, f"timeout={timeout}", {"log": "old"}) as site:
         app = site.caller()
-        fd = app(os.open, site.here / "log", os.O_RDWR | os.O_APPEND)
+        fd = app(os.open, site.here / "log", APPEND)
         site.kill(1)  # the mount then has no connection, so it cannot have sent the write
         wait_outage(site.here)
-        for wanted, *call in ("EROFS", write_once, fd, b"+new"), ("ETIMEDOUT", os.pread, fd, 9, 0):
+        for wanted, caller, *call in ("EROFS", app, write_once, fd, b"+new"), ("ETIMEDOUT", site.caller(), read_text, site.here / "log"):
             began = time.monotonic()
-            equal(app(*call), wanted, call[0].__name__)
+            equal(caller(*call), wanted, call[0].__name__)
             took = time.monotonic() - began
             check(timeout - 0.1 < took < 2 * timeout, f"with timeout={timeout}, {call[0].__name__} failed after {took:.1f} s")
         site.start(1)

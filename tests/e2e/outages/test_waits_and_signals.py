@@ -136,8 +136,10 @@ def test_ctrl_c_at_a_terminal_ends_the_waits_of_python_and_bash(env):
             terminal.type("\x03")
             terminal.expect(reaction, 5)
 
-        for line in f"open('{conf}').read()", f"os.mkdir('{site.here / 'd/new'}')", "os.write(fd, b'+new')":
+        for line in f"open('{conf}').read()", f"os.mkdir('{site.here / 'd/new'}')":
             interrupt(python, line, r"KeyboardInterrupt\s+>>> ")
+        # A write that was sent gets ETIMEDOUT, because Python would repeat it after EINTR.
+        interrupt(python, "os.write(fd, b'+new')", r"(?s)(KeyboardInterrupt|TimeoutError).*>>> ")
         for line in f"read line <{conf}", f"echo new >{conf}", f"cd {conf.parent}":
             interrupt(bash, line, "ready> ")
         site.end_outage()
