@@ -353,6 +353,14 @@ static bool has_lost_session(const struct failed_call *call, const struct sim_ho
 	       host_now_us(h) - lost_us <= waited_us + AVAILABILITY_TICK_US * h->rate / 1000;
 }
 
+bool availability_session_has_ended(const struct sim_host *h, uint64_t since_host_us)
+{
+	if (h->record == NULL)
+		return false;
+	follow_session(h);
+	return h->record->ended_us >= since_host_us;
+}
+
 /* The time that a call can lose at a chosen node that does not work. The client waits CLIENT_DOUBT_MS before it asks
  * for the node's status, and as long again before it sends the call to the leader. */
 static uint64_t find_detour_us(const struct failed_call *call)

@@ -43,6 +43,8 @@ void availability_note_session(struct sim_host *h, uint64_t session);
 
 bool availability_explains(const struct failed_call *call);
 bool availability_was_served(const struct sim_host *h, uint64_t since_true_us);
+/* Whether the host has used a session that has ended for good, since that time on its own clock. */
+bool availability_session_has_ended(const struct sim_host *h, uint64_t since_host_us);
 /* Call this when a leader appends an entry that ends or suspends `session`. */
 void availability_check_expiry(struct sim *s, uint64_t session);
 

@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include "../../fuse/available/available.h"
-#include "../../fuse/option_list.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
 #include "../../src/store/scrub.h"
@@ -20,7 +19,6 @@
 #include "tree_copy.h"
 
 #define DIR_NAME      "+copies"
-#define SAVED_MAX_MIB 1u
 #define TICK_US       40000u
 #define OUTAGE_US_MAX 1500000u
 #define PAUSE_US_MAX  400000u /* the reader's longest pause between two files */
@@ -157,11 +155,9 @@ static bool may_fail(const struct sim_copies *c, int err)
 		return false;
 	if (!c->was_always_whole || is_unsaved)
 		return EXCUSED(SAVED_COPY_IS_INCOMPLETE);
-	/* A read waits like a change if the mount may have seen a newer version than its copy has. */
-	if (c->kernel.mount.stale && client_seen(c->host->client).pos.index > copy_of(c)->index) {
-		mount_check_result(c->host, err, c->kernel.options.outage_ms);
-		return true;
-	}
+	/* The mount may have read a newer version than its copy has. */
+	if (c->kernel.mount.stale && client_seen(c->host->client).pos.index > copy_of(c)->index)
+		return EXCUSED(SAVED_COPY_IS_INCOMPLETE);
 	/* Otherwise a timeout is allowed only before the mount has switched to its saved copy. The reader must really
 	 * have waited, because a clock jump does not count toward the timeout. */
 	return !c->kernel.mount.stale &&
@@ -180,14 +176,6 @@ static void check_call(struct sim_copies *c, const struct process *p)
 	if (call->result == -ENOENT && c->paths[c->path].missing_at < c->oldest)
 		sim_fail(s, "%s does not find %s, which exists since entry %llu", c->host->name,
 		         read_paths[c->path], ull(c->paths[c->path].missing_at + 1));
-	if (call->flags == O_WRONLY) {
-		if (call->result >= 0
-		            ? c->was_always_stale
-		            : !is_answer && call->result != -EROFS && !may_fail(c, call->result))
-			sim_fail(s, "in an outage, opening a file for writing returns %d",
-			         call->result);
-		return;
-	}
 	if (!is_answer && !may_fail(c, call->result))
 		sim_fail(s, "a read fails with %d, although the mount has a saved copy",
 		         call->result);
@@ -211,16 +199,6 @@ static void on_return(struct process *p)
 	kernel_schedule(p, 1, take_step);
 }
 
-static struct syscall choose_open(struct sim_copies *c)
-{
-	const char *path = read_paths[c->path];
-
-	return (struct syscall){
-	        SYSCALL_OPEN, .name = c->model.root == FS_ROOT_INO ? path : path + sizeof(DIR_NAME),
-	        .flags = c->kernel.mount.stale && rng_permille(&c->sim->rng, 200) ? O_WRONLY
-	                                                                          : O_RDONLY};
-}
-
 static void open_file(struct process *p)
 {
 	struct sim_copies *c = p->ctx;
@@ -231,7 +209,9 @@ static void open_file(struct process *p)
 	c->has_lacked_leader = lacks_leader(c->sim);
 	c->oldest = c->writer.confirmed;
 	c->was_always_stale = c->was_always_whole = true;
-	p->call = choose_open(c);
+	p->call = (struct syscall){SYSCALL_OPEN, .name = read_paths[c->path], .flags = O_RDONLY};
+	if (c->model.root != FS_ROOT_INO)
+		p->call.name += sizeof(DIR_NAME);
 	syscall_start(p, on_return);
 }
 
@@ -248,7 +228,7 @@ static void take_step(struct process *p)
 		kernel_schedule(p, rng_below(&s->rng, us_max), open_file);
 		return;
 	}
-	if (p->call.kind == SYSCALL_OPEN && p->call.flags == O_RDONLY)
+	if (p->call.kind == SYSCALL_OPEN)
 		p->call = (struct syscall){SYSCALL_READ, .size = SYSCALL_BYTES_MAX};
 	else
 		p->call = (struct syscall){.kind = SYSCALL_CLOSE};
@@ -283,15 +263,8 @@ static void on_went_back(void *kernel, uint64_t index)
 static void boot(struct sim_copies *c)
 {
 	struct sim *s = c->sim;
-	const bool is_patient = rng_permille(&s->rng, 200);
-	const struct mount_options options = {
-	        .timeout_ms = 2000,
-	        .outage_ms = kernel_draw_options(c->host, 2000).outage_ms,
-	        .read = READ_AVAILABLE,
-	        .subdir = c->model.root != FS_ROOT_INO ? DIR_NAME : NULL,
-	        .patience_ms = is_patient ? MOUNT_PATIENCE_MS_DEFAULT : MOUNT_PATIENCE_MS_MIN,
-	        .saved = "saved",
-	        .saved_max_mib = SAVED_MAX_MIB};
+	const struct mount_options options = kernel_draw_read_only(
+	        c->host, READ_AVAILABLE, c->model.root != FS_ROOT_INO ? DIR_NAME : NULL);
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
 	                           .cache_bytes = rng_permille(&s->rng, 150) ? 1u << 20 : 0,
 	                           .prefetches = s->plan.prefetch != 0,
@@ -343,7 +316,7 @@ static const char *compare_with_cluster(struct sim_copies *c)
 	struct sim *s = c->sim;
 	/* Demand a complete copy only if the files take less than a third of the size limit. Large files may use only a
 	 * part of the limit, and an update needs space for both the old and the new files. */
-	const bool must_fit = c->model.bytes_max < (SAVED_MAX_MIB << 20) / 3;
+	const bool must_fit = c->model.bytes_max < (KERNEL_SAVED_MAX_MIB << 20) / 3;
 
 	if (c->model.root == FS_ROOT_INO && s->loads[LOAD_SECRET].state != LOAD_IS_OFF)
 		return "the secret is not destroyed";

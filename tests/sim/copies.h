@@ -1,4 +1,4 @@
-/* Tests the saved copy from which a mount with read=available serves reads during an outage. The mount runs on a host
+/* Tests the saved copy from which a mount with ro,read=available serves reads during an outage. The mount runs on a host
  * without a node, and a slow writer on another host changes the files. The mount shows the writer's directory, or in
  * some runs the whole tree.
  *

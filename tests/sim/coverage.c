@@ -143,7 +143,7 @@ static const struct counter {
         COUNTER(locks_inherited, "locks that survived a suspension", 20),
         COUNTER(locks_contested, "suspended locks that were lost", 20),
         COUNTER(failed_calls, "calls that failed in an outage", 10000),
-        COUNTER(stale_updates, "updates from a stale read", 20),
+        COUNTER(waited_calls, "calls that waited through an outage", 2000),
         COUNTER(refused_updates, "updates that failed with ESTALE", 20),
         COUNTER(excused_timeouts, "runs with an excuse for a timeout", 0),
         COUNTER(doubted_timeouts, "of these not only for a short one", 0),

@@ -41,7 +41,7 @@ struct sim_totals {
 	uint64_t as_init, local_cached, handovers, api_calls, copies_checked;
 	uint64_t api_events, api_locks, api_expired, api_not_made, api_mid_entry;
 	uint64_t covers, claimed_ranges;
-	uint64_t locks_inherited, locks_contested, failed_calls, stale_updates, refused_updates;
+	uint64_t locks_inherited, locks_contested, failed_calls, waited_calls, refused_updates;
 	uint64_t excused_timeouts, doubted_timeouts; /* 0 or 1 */
 };
 

@@ -13,9 +13,16 @@
 #include "../../fuse/core/handover/resume.h"
 #include "../../fuse/core/handover/saved_core.h"
 #include "../../fuse/kernel_mount.h"
+#include "../../fuse/option_list.h"
+#include "../../src/base/minmax.h"
 
 #define MESSAGE_BYTES_MAX 512u
-#define OUTAGE_MS_MAX     8000u /* the default of 45 s is far longer than a run */
+#define SHORT_TIMEOUT_MS  2000u
+/* How long a request may stay unanswered where it must not wait. The mount needs a second to notice an outage. */
+#define AT_ONCE_US_MAX    500000u
+#define UNDER_LOCK_US_MAX 1300000u
+#define CLOSE_US_MAX      3500000u /* after SIGKILL; the mount lets an election pass first */
+#define CHECK_AGAIN_US    200000u
 
 static struct kernel *kernel_of(const struct mount *m)
 {
@@ -53,12 +60,86 @@ static void pass_to_libfuse(struct kernel *k, pid_t pid, uint64_t unique,
 		sim_fail(k->host->sim, "the mount has no operation for the opcode %u", r->opcode);
 }
 
+/* Linux sends no interrupt for the FLUSH of close(2), so the mount must find that signal in /proc. */
+static void send_interrupt(struct process *p)
+{
+	const struct fuse_interrupt_in in = {.unique = p->unique};
+	const struct kernel_request r = {FUSE_INTERRUPT, .head = &in, .head_len = sizeof(in)};
+
+	if (p->unique != 0 && p->call.kind != SYSCALL_CLOSE)
+		pass_to_libfuse(p->kernel, 0, ++p->kernel->last_id, &r);
+}
+
+static bool is_overdue(const struct process *p)
+{
+	return p->unique != 0 && p->reply_due_us != 0 &&
+	       host_now_us(p->kernel->host) >= p->reply_due_us;
+}
+
+static bool is_served_stale(const struct kernel *k)
+{
+	return k->mount.stale && available_state(k->available).root != 0;
+}
+
+static void fail_if_overdue(void *process)
+{
+	const struct process *p = process;
+
+	if (!is_overdue(p))
+		return;
+	if (p->signal == CALLER_KILLED)
+		sim_fail(p->kernel->host->sim, "%s: process %d still waits after SIGKILL",
+		         p->kernel->host->name, p->pid);
+	if (is_served_stale(p->kernel))
+		sim_fail(p->kernel->host->sim, "%s: process %d waits for a stale mount",
+		         p->kernel->host->name, p->pid);
+	if (p->kernel->host->sim->now_us < p->cut_until_us && !p->kernel->options.ro)
+		sim_fail(p->kernel->host->sim, "%s: process %d waits under the lock of a directory",
+		         p->kernel->host->name, p->pid);
+}
+
+/* The host may have been frozen, so the mount's timers get a turn first. */
+static void check_reply(void *process)
+{
+	struct process *p = process;
+
+	if (is_overdue(p))
+		host_after(p->kernel->host, CHECK_AGAIN_US, fail_if_overdue, p);
+}
+
+static void demand_reply(struct process *p, uint64_t us)
+{
+	struct sim_host *h = p->kernel->host;
+
+	p->reply_due_us = host_now_us(h) + us;
+	host_after(h, us * 1000 / h->rate + 2, check_reply, p);
+}
+
+static void demand_reply_after_kill(struct process *p)
+{
+	demand_reply(p, p->call.kind == SYSCALL_CLOSE ? CLOSE_US_MAX : AT_ONCE_US_MAX);
+}
+
+/* A signal stays pending until the system call returns, so it interrupts each of the call's requests. */
 void kernel_send(struct process *p, const struct kernel_request *r, process_on_reply on_reply)
 {
+	struct kernel *k = p->kernel;
+
 	rfs_check(p->unique == 0);
-	p->unique = ++p->kernel->last_id;
+	p->unique = ++k->last_id;
 	p->on_reply = on_reply;
-	pass_to_libfuse(p->kernel, p->pid, p->unique, r);
+	p->reply_due_us = 0;
+	if (p->signal == CALLER_KILLED) {
+		demand_reply_after_kill(p);
+	} else if (is_served_stale(k) && !p->call.waits) {
+		demand_reply(p, AT_ONCE_US_MAX);
+	} else if (p->walk.locks_directory && k->host->sim->now_us < p->cut_until_us &&
+	           k->options.check_permission && options_waits_for_ever(&k->options)) {
+		demand_reply(p, UNDER_LOCK_US_MAX);
+	}
+	pass_to_libfuse(k, p->pid, p->unique, r);
+	if (p->was_interrupted)
+		send_interrupt(p);
 }
 
 /* No process waits for a reply while its host dies, so such replies are dropped. */
@@ -79,6 +160,38 @@ static int take_reply(struct mount *m, fuse_req_t req, int errnum, const void *b
 
 /* ---- processes ---- */
 
+static uint64_t find_cut_end_us(const struct sim_host *h)
+{
+	uint64_t until_us = UINT64_MAX;
+
+	if (host_now_us(h) / 1000 < client_lease_until_ms(h->client))
+		return 0;
+	for (unsigned i = 0; i < h->sim->plan.nodes; i++)
+		until_us = min_u64(until_us, h->cut_until_us[TO_NODE][i]);
+	return until_us;
+}
+
+void kernel_enter(struct process *p)
+{
+	const struct kernel *k = p->kernel;
+
+	p->is_in_call = true;
+	p->was_interrupted = false;
+	p->walk = (struct path_walk){0};
+	p->called_us = k->host->sim->now_us;
+	p->called_host_us = host_now_us(k->host);
+	p->timeout_ms = k->options.timeout_ms;
+	p->cut_until_us = find_cut_end_us(k->host);
+}
+
+bool kernel_has_old_call(const struct kernel *k)
+{
+	for (const struct process *p = k->processes; p < k->processes + KERNEL_PROCESSES_MAX; p++)
+		if (p->is_in_call && p->called_us < k->host->sim->ends_us)
+			return true;
+	return false;
+}
+
 static void run_process(void *ctx)
 {
 	struct process *p = ctx;
@@ -92,25 +205,27 @@ void kernel_schedule(struct process *p, uint64_t after_us, process_step next)
 	host_after(p->kernel->host, after_us, run_process, p);
 }
 
+/* Linux interrupts a request only for the first signal. */
 static void deliver_signal(void *ctx)
 {
-	static const char *const names[] = {[CALLER_CONTINUES] = "a harmless signal",
-	                                    [CALLER_HANDLES_STOP] = "SIGTERM, which it catches",
-	                                    [CALLER_STOPS] = "SIGINT, which it catches",
+	static const char *const names[] = {[CALLER_CONTINUES] = "a signal that it handles",
+	                                    [CALLER_STOPS] = "SIGINT from its terminal",
 	                                    [CALLER_KILLED] = "SIGKILL"};
 	struct process *p = ctx;
-	const struct fuse_interrupt_in in = {.unique = p->unique};
-	const struct kernel_request r = {FUSE_INTERRUPT, .head = &in, .head_len = sizeof(in)};
 	struct sim *s;
 
 	if (p->unique == 0 || p->signal != CALLER_CONTINUES)
 		return;
 	s = p->kernel->host->sim;
-	p->was_interrupted = true;
-	p->signal = (enum caller_signals)rng_between(&s->rng, CALLER_CONTINUES, CALLER_KILLED);
+	if (!p->handles_all_signals && rng_permille(&s->rng, 500))
+		p->signal = rng_permille(&s->rng, 500) ? CALLER_STOPS : CALLER_KILLED;
 	sim_trace(s, "%s: process %d gets %s", p->kernel->host->name, p->pid, names[p->signal]);
-	if (p->call.kind != SYSCALL_CLOSE) /* there, the mount must find the signal in /proc */
-		pass_to_libfuse(p->kernel, 0, ++p->kernel->last_id, &r);
+	if (p->signal == CALLER_KILLED)
+		demand_reply_after_kill(p);
+	if (p->was_interrupted)
+		return;
+	p->was_interrupted = true;
+	send_interrupt(p);
 }
 
 void kernel_signal(struct process *p, uint64_t after_us)
@@ -210,11 +325,17 @@ static bool is_exiting(const struct mount *m, pid_t tid)
 	return p != NULL && p->is_exiting;
 }
 
-static bool is_changing(const struct mount *m, pid_t tid)
+static enum call_kind find_call_kind(const struct mount *m, pid_t tid)
 {
 	const struct process *p = kernel_find(kernel_of(m), tid);
 
-	return p != NULL && syscall_changes(&p->call);
+	if (p == NULL)
+		return CALL_UNKNOWN;
+	if (path_call_locks_directory(p))
+		return CALL_LOCKS_DIRECTORY;
+	if (p->call.kind == SYSCALL_OPEN || p->call.kind == SYSCALL_TRUNCATE)
+		return CALL_WALKS;
+	return CALL_UNKNOWN;
 }
 
 static enum process_answer never_reads_at_offset(const struct mount *m, pid_t tid, uint64_t ino)
@@ -322,7 +443,6 @@ static void note_answer(struct mount *m)
 
 static void note_stale_answer(struct mount *m)
 {
-	kernel_of(m)->stale_answer_us = kernel_of(m)->host->sim->now_us;
 	available_note_source(kernel_of(m)->available);
 }
 
@@ -334,7 +454,7 @@ static const struct mount_processes process_questions = {
         .has_handled_reply = has_handled_reply,
         .signals = read_signals,
         .is_exiting = is_exiting,
-        .is_changing = is_changing,
+        .call_kind = find_call_kind,
         .reads_at_offset = never_reads_at_offset,
         .opens_by_handle = is_never_called,
         .get_label = get_label,
@@ -431,6 +551,7 @@ static void on_session_resumed(void *kernel, struct reader locks)
 static void boot_client(struct kernel *k, struct client_opts opts)
 {
 	opts.keeps_lapsed_cache = k->options.read == READ_AVAILABLE;
+	opts.read_local = k->options.read == READ_LOCAL;
 	opts.on_session_lost = on_session_lost;
 	opts.on_session_resumed = on_session_resumed;
 	opts.ctx = k;
@@ -479,40 +600,64 @@ static void end_core(struct kernel *k)
 		available_stop(k->available, on_available_stopped, k);
 }
 
+static struct rng rng_of_boot(const struct sim_host *h)
+{
+	return (struct rng){h->sim->seed ^ (access_id_of_name(fs_str_of(h->name)) + h->life)};
+}
+
 struct mount_options kernel_draw_options(const struct sim_host *h, uint64_t timeout_ms)
 {
-	struct mount_options options = {.timeout_ms = timeout_ms, .outage_ms = timeout_ms};
-	struct rng r = {h->sim->seed ^ (access_id_of_name(fs_str_of(h->name)) + h->life)};
+	struct rng r = rng_of_boot(h);
+	struct mount_options options = {.check_permission = rng_permille(&r, 600)};
 
-	if (rng_permille(&r, 700))
-		options.outage_ms += rng_below(&r, OUTAGE_MS_MAX);
-	options.hard = rng_permille(&r, 100);
+	options.has_timeout = rng_permille(&r, 350);
+	/* Without timeout=, this time must not matter. Its real value is longer than most simulated outages. */
+	options.timeout_ms = timeout_ms;
 	return options;
 }
 
-void kernel_mount_dir(struct kernel *k, struct sim_host *host, const struct client_opts *client,
-                      uint64_t root, uint64_t timeout_ms, struct dcache *dcache)
+struct mount_options kernel_draw_read_only(const struct sim_host *h, enum read_mode read,
+                                           char *subdir)
 {
-	*k = (struct kernel){.options = kernel_draw_options(host, timeout_ms),
-	                     .host = host,
-	                     .dcache = dcache,
-	                     .newest_pid = 100};
+	struct rng r = rng_of_boot(h);
+	struct mount_options options = {.timeout_ms = SHORT_TIMEOUT_MS,
+	                                .check_permission = rng_permille(&r, 300),
+	                                .read = read,
+	                                .ro = true};
+
+	if (read != READ_AVAILABLE)
+		return options;
+	options.subdir = subdir;
+	options.patience_ms =
+	        rng_permille(&r, 200) ? MOUNT_PATIENCE_MS_DEFAULT : MOUNT_PATIENCE_MS_MIN;
+	options.saved = "saved";
+	options.saved_max_mib = KERNEL_SAVED_MAX_MIB;
+	return options;
+}
+
+static void boot_kernel(struct kernel *k, const struct client_opts *client, uint64_t root)
+{
+	k->newest_pid = 100;
+	k->is_linux_6_12 = rng_permille(&k->host->sim->rng, 500);
 	boot_client(k, *client);
 	init_core(k, root);
 	mount_begin(&k->mount);
 	start_session(k);
 }
 
+void kernel_mount_dir(struct kernel *k, struct sim_host *host, const struct client_opts *client,
+                      const struct mount_options *options, uint64_t root, struct dcache *dcache)
+{
+	*k = (struct kernel){.options = *options, .host = host, .dcache = dcache};
+	boot_kernel(k, client, root);
+}
+
 void kernel_mount_available(struct kernel *k, struct sim_host *host,
                             const struct client_opts *client, const struct mount_options *options,
                             const struct available_shell *machine)
 {
-	*k = (struct kernel){
-	        .options = *options, .host = host, .available_shell = machine, .newest_pid = 100};
-	boot_client(k, *client);
-	init_core(k, FS_ROOT_INO);
-	mount_begin(&k->mount);
-	start_session(k);
+	*k = (struct kernel){.options = *options, .host = host, .available_shell = machine};
+	boot_kernel(k, client, FS_ROOT_INO);
 	start_available(k, NULL);
 }
 

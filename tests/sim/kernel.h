@@ -4,17 +4,25 @@
  *
  *   kernel.c    the libfuse session, the mount's callbacks, timers and signals
  *   syscalls.c  processes and their system calls
+ *   paths.h     the system calls that take a path
  *
- * Each process has one thread, runs as root, and is visible in /proc. It creates files only in the top directory.
- * The kernel has no page cache, and never sends FUSE_FORGET. */
+ * Each process has one thread, runs as root, and is visible in /proc. The kernel has no page cache, and never sends
+ * FUSE_FORGET.
+ *
+ * For all loads, the kernel checks that a call never waits where it must not:
+ *   - A fatal signal ends each wait.
+ *   - A stale mount lets nothing wait but a blocking request for a lock.
+ *   - With default_permissions, a call that begins in an outage does not wait under the lock of a directory. */
 #ifndef RFS_SIM_KERNEL_H
 #define RFS_SIM_KERNEL_H
 
 #include "dcache.h"
 #include "host.h"
+#include "paths.h"
 #include "../../fuse/core/core.h"
 
 #define KERNEL_PROCESSES_MAX 12
+#define KERNEL_SAVED_MAX_MIB 1u
 #define PROCESS_FDS          3
 #define SYSCALL_BYTES_MAX    64 /* the most that one read(2) or write(2) transfers */
 
@@ -41,8 +49,10 @@ enum syscall_kind {
 	/* setxattr(2) of user.raft.owner, so that the file is removed when it is closed. */
 	SYSCALL_SET_OWNER,
 	SYSCALL_CLOSE,
-	SYSCALL_RENAME, /* rename `old_name` to `name`, in the top directory */
+	SYSCALL_RENAME, /* rename `old_name` to `name`, in the same directory */
 	SYSCALL_GETLK,  /* like SYSCALL_SETLK; returns the type of a conflicting lock, or F_UNLCK */
+	SYSCALL_MKDIR,
+	SYSCALL_RMDIR,
 };
 
 struct syscall {
@@ -71,19 +81,23 @@ struct process {
 	enum caller_signals signal;
 	bool was_interrupted; /* any signal has arrived during the latest system call */
 	bool is_exiting;
+	bool handles_all_signals; /* no signal ends it */
 
 	struct syscall call;    /* the latest system call */
 	process_step on_return; /* called when that system call has its result */
-	/* The call has failed with ESTALE, and is being retried with a new lookup. */
-	bool is_repeated;
-	uint64_t timeout_ms, outage_ms; /* the mount's options when the call began */
-	uint64_t ino;                   /* the inode that the lookup of call.name has found */
-	const char *unresolved;         /* the rest of call.name */
-	struct open_file *closing;      /* the file that a running close(2) is closing, or NULL */
+	bool is_in_call;
+	/* These describe the moment at which the call began. */
+	uint64_t called_us, called_host_us, timeout_ms;
+	uint64_t
+	        cut_until_us; /* until then, the mount has no answer, not even in its cache; 0: it has */
+	struct path_walk walk;
+	struct open_file *closing; /* the file that a running close(2) is closing, or NULL */
 
 	uint64_t unique; /* the id of the process's unanswered FUSE request; 0: none */
 	/* A reply has arrived, but the process has not handled it yet; used only with a dcache. */
 	bool has_reply;
+	/* The request `unique` must have its reply by this time on the host's clock; 0: it may wait. */
+	uint64_t reply_due_us;
 	process_on_reply on_reply;
 	process_step next; /* the function that kernel_schedule() has scheduled */
 	void *ctx;
@@ -104,20 +118,24 @@ struct kernel {
 	struct process processes[KERNEL_PROCESSES_MAX];
 	/* Discard all replies. This is set while the mount's old process is freed after a handover to a new one. */
 	bool drops_replies;
-	bool has_reached_cluster; /* the cluster has answered a read(2) or a write(2) */
-	uint64_t stale_answer_us; /* when the saved copy was last read */
+	bool is_linux_6_12; /* otherwise it is 6.1 */
+	struct known_dentries dentries;
 	pid_t newest_pid;
 	uint64_t last_id; /* the last id that was given to a FUSE request or an open file */
 };
 
 /* ---- kernel.c ---- */
 
-/* Returns options with this timeout, and with a random time for which changes wait in an outage. */
+/* Returns the options of a mount that can write. Most are the default, which waits for ever; the others have
+ * timeout=`timeout_ms`. */
 struct mount_options kernel_draw_options(const struct sim_host *h, uint64_t timeout_ms);
+/* Returns the options ro,read=available with a saved copy, or ro,read=local. `subdir` may be NULL. */
+struct mount_options kernel_draw_read_only(const struct sim_host *h, enum read_mode read,
+                                           char *subdir);
 /* Start the host's client, and mount the directory with the inode `root`. The client's callbacks get `k`. */
 void kernel_mount_dir(struct kernel *k, struct sim_host *host, const struct client_opts *client,
-                      uint64_t root, uint64_t timeout_ms, struct dcache *dcache);
-/* The same with read=available and a saved copy. Borrows `machine` and the strings of `options`. */
+                      const struct mount_options *options, uint64_t root, struct dcache *dcache);
+/* The same with read=available. Borrows `machine` and the strings of `options`. */
 void kernel_mount_available(struct kernel *k, struct sim_host *host,
                             const struct client_opts *client, const struct mount_options *options,
                             const struct available_shell *machine);
@@ -126,6 +144,10 @@ void kernel_hand_over(struct kernel *k);
 /* Simulate that the host dies with all its processes. Call this before its client is freed. */
 void kernel_halt(struct kernel *k);
 
+/* For load_kind.find_work: whether a system call from before the end of the faults has not returned. */
+bool kernel_has_old_call(const struct kernel *k);
+
+void kernel_enter(struct process *p); /* the process begins the system call p->call */
 struct process *kernel_find(const struct kernel *k, pid_t pid); /* NULL if the process has ended */
 /* Let the process continue with the function `next` after `after_us` microseconds. */
 void kernel_schedule(struct process *p, uint64_t after_us, process_step next);
@@ -151,8 +173,15 @@ void process_end(struct process *p); /* the process must have closed all its des
 
 /* Whether the call changes a file, or opens one for writing. */
 bool syscall_changes(const struct syscall *call);
+bool syscall_locks(const struct syscall *call); /* whether it takes or releases a lock */
 /* Execute p->call. `on_return` is called once, as soon as the result is known. That call may come from the
  * mount's code, so `on_return` must use kernel_schedule() to start the next system call. */
 void syscall_start(struct process *p, process_step on_return);
+
+/* For paths.c. */
+void syscall_send(struct process *p, uint32_t opcode, uint64_t ino, const void *in, size_t len,
+                  process_on_reply on_reply);
+void syscall_continue(struct process *p, process_step next); /* when the process runs again */
+void syscall_end(struct process *p, int result);
 
 #endif

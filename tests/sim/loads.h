@@ -16,7 +16,7 @@
  *   syncers.h      hosts that load and test the versions of a directory in a rolling update
  *   api_clients.h  clients of etcd's API
  *   copies.h       a mount with a saved copy
- *   updaters.h     programs that read, compute and write across outages
+ *   updaters.h     programs that read, compute and write across outages, and one host that only reads
  *   secrets.h      an admin who writes a secret, and destroys it
  *   archivist.h    an admin who limits the history, and creates snapshots
  *   certs.h        hosts that join and leave

@@ -30,6 +30,12 @@ static uint64_t top_of(const struct sim_mount *m)
 	return m->host->load->ino;
 }
 
+/* read=local needs ro. */
+static bool can_change(const struct sim_mount *m)
+{
+	return !m->is_local && m->change.op.kind == FS_OP_NONE;
+}
+
 /* ---- a mount's life ---- */
 
 static void on_session_lost(void *ctx, uint64_t session)
@@ -45,11 +51,19 @@ static void on_session_resumed(void *ctx, struct reader locks)
 	m->locked &= reader_left(&locks) > 0;
 }
 
+/* The last of several mounts can always write, so that the others have changes to see. */
+static bool reads_local(const struct sim *s, const struct sim_mount *m)
+{
+	const uint64_t i = (uint64_t)(m - s->mounts);
+
+	return i < s->plan.locals && (i == 0 || i + 1 < s->plan.mounts);
+}
+
 static void boot_mount(struct sim *s, struct sim_mount *m)
 {
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms / 2,
 	                           .cache_bytes = rng_permille(&s->rng, 200) ? 2000 : 1u << 20,
-	                           .read_local = (uint64_t)(m - s->mounts) < s->plan.locals,
+	                           .read_local = reads_local(s, m),
 	                           .prefetches = s->plan.prefetch != 0,
 	                           .on_session_lost = on_session_lost,
 	                           .on_session_resumed = on_session_resumed,
@@ -119,7 +133,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 	else if (r->op.kind == FS_OP_MKNOD) /* its result is cached, too */
 		PICK(s, m->reads) = (struct fs_op){
 		        FS_OP_LOOKUP, .entry = {r->op.create.parent, r->op.create.name}};
-	if (res->err == 0 && r == &m->read)
+	if (res->err == 0 && r == &m->read && !m->is_local)
 		load_note_success(m->host->load);
 	else if (res->err == 0)
 		load_note_host_success(m->host);
@@ -400,7 +414,7 @@ static void outdate_reply(struct sim *s, struct sim_mount *m)
 	const struct fs_op *op = &m->change.op;
 	struct fs_str to = op->create.name.p[0] == 'a' ? FS_STR("b") : FS_STR("a");
 
-	if (other->change.op.kind != FS_OP_NONE)
+	if (!can_change(other))
 		return;
 	host_lose_replies(m->host, rng_below(&s->rng, 3000 * s->plan.lease_ms));
 	begin_request(other, &other->change,
@@ -447,7 +461,7 @@ static void lose_decision(struct sim *s, struct sim_mount *m)
 	struct sim_mount *other = &s->mounts[rng_below(&s->rng, s->plan.mounts)];
 	const struct fs_op read = {FS_OP_GETATTR, .ino = top_of(m)};
 
-	if (other->change.op.kind != FS_OP_NONE ||
+	if (!can_change(other) ||
 	    !client_answer_cached(m->host->client, &read, &(struct fs_result){0}))
 		return;
 	m->reads[0] = read;
@@ -471,7 +485,7 @@ static void write_file(struct sim *s, struct sim_mount *m)
 	struct sim_mount *other = &s->mounts[rng_below(&s->rng, s->plan.mounts)];
 	struct fs_op read = {FS_OP_READ, .ino = m->file, .range.size = FS_READ_BYTES_MAX};
 
-	if (other != m && other->change.op.kind == FS_OP_NONE && rng_permille(&s->rng, 400))
+	if (other != m && can_change(other) && rng_permille(&s->rng, 400))
 		begin_request(other, &other->change, choose_write(s, m->file));
 	begin_request(m, &m->change, choose_write(s, m->file));
 	PICK(s, m->reads) = read;
@@ -547,12 +561,11 @@ static void work(void *ctx)
 	if (s->plan.tree_walks != 0 && rng_permille(&s->rng, 600))
 		walk_tree(s, m);
 	read_something(s, m);
-	if (s->plan.tree_walks != 0 && m->change.op.kind == FS_OP_NONE && rng_permille(&s->rng, 100))
+	if (s->plan.tree_walks != 0 && can_change(m) && rng_permille(&s->rng, 100))
 		change_tree(s, m);
-	if (m->change.op.kind == FS_OP_NONE &&
-	    rng_permille(&s->rng, s->plan.lose_decision != 0 ? 50 : 150))
+	if (can_change(m) && rng_permille(&s->rng, s->plan.lose_decision != 0 ? 50 : 150))
 		begin_request(m, &m->change, choose_operation(s, m, PICK(s, changes)));
-	if (m->change.op.kind == FS_OP_NONE && s->plan.own_changes != 0)
+	if (can_change(m) && s->plan.own_changes != 0)
 		change_own_file(s, m);
 	if (m->change.op.kind == FS_OP_MKNOD && sim_chance(s, 10 * s->plan.mount_fault))
 		outdate_reply(s, m);

@@ -45,33 +45,42 @@ void mount_check_result(const struct sim_host *h, int result, uint64_t timeout_m
 		check_error(&(struct failed_call){h, .stated_ms = timeout_ms}, result);
 }
 
-static bool is_patient(const struct syscall *call, bool holds_lock)
+/* The stored result of a change ends with its session. */
+static bool may_lack_result(const struct process *p)
 {
-	if (call->kind == SYSCALL_FLOCK || call->kind == SYSCALL_SETLK)
-		return call->flags == F_WRLCK;
-	if (call->kind == SYSCALL_READ)
-		return holds_lock;
-	return call->kind != SYSCALL_OPEN || syscall_changes(call);
+	const struct syscall *call = &p->call;
+	const bool may_change =
+	        syscall_changes(call) || call->kind == SYSCALL_FSYNC || call->kind == SYSCALL_CLOSE;
+
+	return call->result == -ETIMEDOUT && may_change &&
+	       availability_session_has_ended(p->kernel->host, p->called_host_us) &&
+	       EXCUSED(ENDED_SESSION_HIDES_OUTCOME);
 }
 
-void mount_check_syscall(const struct process *p, bool holds_lock)
+void mount_check_syscall(const struct process *p)
 {
 	const struct kernel *k = p->kernel;
 	const struct syscall *call = &p->call;
-	struct failed_call failed = {k->host, p->timeout_ms, .is_of_mount = true};
+	const bool is_stopped = p->signal != CALLER_CONTINUES;
 
 	if (call->result >= 0)
 		return;
-	if ((call->kind == SYSCALL_FLOCK || call->kind == SYSCALL_SETLK) && call->flags == F_UNLCK)
+	if (syscall_locks(call) && call->flags == F_UNLCK)
 		sim_fail(k->host->sim, "%s: an unlock fails: %s", k->host->name,
 		         rfs_strerror(call->result));
-	/* After such a signal, the outcome of a change is unknown. */
-	if (call->result == -ETIMEDOUT &&
-	    (p->signal == CALLER_STOPS || p->signal == CALLER_KILLED || p->is_exiting))
+	/* Programs limit the wait for a lock with alarm(2). */
+	if (call->result == -EINTR &&
+	    (is_stopped || (call->waits && p->was_interrupted && syscall_locks(call))))
 		return;
-	if (is_patient(call, holds_lock) && (k->options.hard || k->has_reached_cluster))
-		failed.stated_ms = k->options.hard ? UINT32_MAX : p->outage_ms;
-	check_error(&failed, call->result);
+	/* The outcome of a change is unknown if its program does not wait for it. */
+	if (call->result == -ETIMEDOUT && (is_stopped || p->is_exiting))
+		return;
+	if (!options_waits_for_ever(&k->options) || !means_outage(call->result))
+		check_error(&(struct failed_call){k->host, p->timeout_ms, .is_of_mount = true},
+		            call->result);
+	else if (!may_lack_result(p))
+		sim_fail(k->host->sim, "%s: a call fails instead of waiting: %s", k->host->name,
+		         rfs_strerror(call->result));
 }
 
 static bool depends_on_tree(int code)

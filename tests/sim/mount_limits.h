@@ -12,8 +12,9 @@ uint64_t mount_draw_clock_rate(struct sim *s); /* returns a random `rate` for lo
  * the cluster was full or unavailable (availability.h), and that is true. The caller must first handle the errors that
  * are normal results, such as EAGAIN. */
 void mount_check_result(const struct sim_host *h, int result, uint64_t timeout_ms);
-/* The same for the system call of `p`, which has just returned. The mount's options say how long it had to wait. */
-void mount_check_syscall(const struct process *p, bool holds_lock);
+/* The same for the system call of `p`, which has just returned. Without timeout= and read=available, no outage explains
+ * an error. A signal explains one only if it ends the program, or the wait for a lock. */
+void mount_check_syscall(const struct process *p);
 /* Like mount_check_result(), for a change of randomly chosen names or inodes. Also accepts errors that depend on the
  * state of the tree, such as ENOENT. */
 void mount_check_random_change(const struct sim_host *h, int result, uint64_t timeout_ms);

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include "../../fuse/option_list.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
 #include "copies_machine.h"
@@ -75,6 +74,8 @@ static uint64_t draw_pause_us(const struct ranger *r)
 {
 	struct sim *s = r->host->host->sim;
 
+	if (r->has_failed && r->host->kernel.options.ro) /* its calls can fail at once */
+		return rng_below(&s->rng, TICK_US);
 	if (r->is_between_rounds)
 		return rng_below(&s->rng, s->calm ? TICK_US : r->pause_us_max);
 	if (r->lingers)
@@ -165,8 +166,9 @@ static void take_step(struct process *p)
 
 	r->is_between_rounds = p->fds[0] != NULL && (r->has_failed || r->steps_left-- == 0);
 	if (p->fds[0] == NULL)
-		p->call =
-		        (struct syscall){SYSCALL_OPEN, .name = "cells", .flags = O_RDWR | O_CREAT};
+		p->call = (struct syscall){SYSCALL_OPEN, .name = "cells",
+		                           .flags = p->kernel->options.ro ? O_RDONLY
+		                                                          : O_RDWR | O_CREAT};
 	else if (r->is_between_rounds)
 		p->call = end_round(s, r);
 	else
@@ -202,20 +204,18 @@ static void hand_over(void *ranger_host)
 static void boot(struct ranger_host *h)
 {
 	struct sim *s = h->host->sim;
-	struct mount_options options = kernel_draw_options(h->host, TIMEOUT_MS);
+	struct mount_options options;
 	const struct client_opts opts = {.session_timeout_ms =
 	                                         (uint32_t)rng_between(&s->rng, 700, 3000),
 	                                 .cache_bytes = 1U << 20};
 
-	options.read = READ_AVAILABLE;
-	options.subdir = DIR;
-	options.patience_ms = MOUNT_PATIENCE_MS_MIN;
-	options.saved = "saved";
-	options.saved_max_mib = 1;
-	if (rng_permille(&s->rng, 500))
+	if (h->writes_permille == 0 && rng_permille(&s->rng, 500)) {
+		options = kernel_draw_read_only(h->host, READ_AVAILABLE, DIR);
 		kernel_mount_available(&h->kernel, h->host, &opts, &options, &h->machine.shell);
-	else
-		kernel_mount_dir(&h->kernel, h->host, &opts, h->host->load->ino, TIMEOUT_MS, NULL);
+	} else {
+		options = kernel_draw_options(h->host, TIMEOUT_MS);
+		kernel_mount_dir(&h->kernel, h->host, &opts, &options, h->host->load->ino, NULL);
+	}
 	host_plan_handover(h->host, hand_over, h);
 	for (struct ranger *r = h->rangers; r < h->rangers + PER_HOST; r++) {
 		struct process *p = process_fork(&h->kernel, NULL);
@@ -322,6 +322,14 @@ static void check_rangers(struct sim *s, const struct store_cmd *cmd, const stru
 		rangers_follow_command(&s->rangers->model, cmd, res);
 }
 
+static const char *find_work(const struct sim *s)
+{
+	for (unsigned i = 0; i < N_HOSTS; i++)
+		if (kernel_has_old_call(&s->rangers->hosts[i].kernel))
+			return "a system call has not returned";
+	return NULL;
+}
+
 static void stop_rangers(struct sim *s)
 {
 	for (unsigned i = 0; i < N_HOSTS; i++)
@@ -343,6 +351,7 @@ const struct load_kind rangers_load = {
         .n_locked = 1,
         .start = start_rangers,
         .check = check_rangers,
+        .find_work = find_work,
         .stop = stop_rangers,
         .free = free_rangers,
 };

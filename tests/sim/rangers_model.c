@@ -240,17 +240,30 @@ static bool is_failure_of_lock(const struct rangers_model *m, const struct range
 	return (result == -ETIMEDOUT || result == -EROFS) && has_lost_locks(m, r);
 }
 
+/* A read-only mount cannot create the file. updaters_model.c checks which reads a stale mount must answer. */
+static bool lacks_file(const struct rangers_model *m, const struct process *p)
+{
+	const bool is_stale = p->kernel->mount.stale;
+
+	if (p->call.result == -ENOENT && p->kernel->options.ro)
+		return m->created_us == 0 || m->created_us >= p->called_us ||
+		       (is_stale && EXCUSED(STALE_READ_IS_OLD));
+	return p->call.result == -ETIMEDOUT && is_stale && EXCUSED(SAVED_COPY_IS_INCOMPLETE);
+}
+
 void rangers_end_call(struct rangers_model *m, struct ranger_state *r, const struct process *p)
 {
 	const struct syscall *call = &p->call;
 
+	if (call->kind == SYSCALL_OPEN && call->result == 0 && m->created_us == 0)
+		m->created_us = m->sim->now_us;
 	r->may_be_overtaken |= call->kind == SYSCALL_SETLK && r->kernel->mount.stale;
 	if (call->result == -EAGAIN)
 		check_conflict(m, r, call);
 	else if (call->result < 0)
 		m->was_disturbed = true;
-	if (call->result != -EAGAIN && !is_failure_of_lock(m, r, call->result))
-		mount_check_syscall(p, ranger_holds_any(r) && !r->may_be_overtaken);
+	if (call->result != -EAGAIN && !is_failure_of_lock(m, r, call->result) && !lacks_file(m, p))
+		mount_check_syscall(p);
 	if (call->kind == SYSCALL_SETLK || call->kind == SYSCALL_CLOSE)
 		end_lock(m, r, call);
 	else if (call->kind == SYSCALL_GETLK && call->result >= 0)

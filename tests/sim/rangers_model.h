@@ -39,6 +39,7 @@ struct ranger_state {
 struct rangers_model {
 	struct sim *sim;
 	uint64_t ino;
+	uint64_t created_us; /* when a process first opened the file; 0: none has */
 	uint64_t n_writes;
 	/* A mount has lacked its cache lease or an answer, so the log may have locks that no process knows of. */
 	bool was_disturbed;

@@ -125,7 +125,7 @@ static void on_return(struct process *p)
 	sim_trace(s, "%s: step %d of round %llu: %d", x->host->name, x->step, ull(x->round),
 	          result);
 	if (!(is_conflict(x, result) && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
-		mount_check_syscall(p, false);
+		mount_check_syscall(p);
 	if (p->fds[0] != NULL)
 		x->ino = p->fds[0]->ino;
 	if (x->step == STEP_LOCK)
@@ -197,9 +197,10 @@ static void boot(struct sim *s, struct sharer *x)
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
 	                           .cache_bytes = rng_permille(&s->rng, 800) ? 1u << 20 : 0,
 	                           .is_reader = x->host->right == FS_RIGHT_READ};
+	const struct mount_options options = kernel_draw_options(x->host, 2000);
 	struct process *p;
 
-	kernel_mount_dir(&x->kernel, x->host, &opts, x->host->load->ino, 2000, NULL);
+	kernel_mount_dir(&x->kernel, x->host, &opts, &options, x->host->load->ino, NULL);
 	host_plan_handover(x->host, hand_over, x);
 	p = process_fork(&x->kernel, NULL);
 	p->ctx = x;
@@ -225,6 +226,14 @@ static void start_sharers(struct sim_load *load)
 	}
 }
 
+static const char *find_work(const struct sim *s)
+{
+	for (unsigned i = 0; i < N_SHARERS; i++)
+		if (kernel_has_old_call(&s->sharers->all[i].kernel))
+			return "a system call has not returned";
+	return s->loads[LOAD_SHARERS].has_recovered ? NULL : "it has had no success";
+}
+
 static void stop_sharers(struct sim *s)
 {
 	for (unsigned i = 0; i < N_SHARERS; i++)
@@ -244,6 +253,7 @@ const struct load_kind sharers_load = {
         .n_locked = 1,
         .start = start_sharers,
         .check = note_break,
+        .find_work = find_work,
         .stop = stop_sharers,
         .free = free_sharers,
 };

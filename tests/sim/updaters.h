@@ -1,5 +1,6 @@
-/* Programs that read a value, compute the next one and write it, while their hosts are cut off again and again. Each of
- * the two hosts has a mount with read=available and a saved copy, as `raftctl join` sets it up.
+/* Programs that read a value, compute the next one and write it, while their hosts are cut off again and again. Two hosts
+ * have mounts that can write, mostly with the default options. A third one only reads, through a mount with
+ * ro,read=available or ro,read=local.
  *
  *   updaters.c        runs the mounts and the programs, and injects their faults
  *   updaters_model.h  checks the values that they read and write */

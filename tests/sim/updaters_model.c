@@ -4,16 +4,17 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include "../../fuse/available/available.h"
+#include "../../fuse/available/copy.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
 #include "mount_limits.h"
 #include "tree_copy.h"
 #include "watch_sessions.h"
 
-#define VALUE_BYTES  8u
-#define FIRST_VALUE  1u       /* of each file */
-#define WAITED_US    1002000u /* a second, as a clock with milliseconds measures it */
-#define BASE_KEPT_US 9998000u /* ten seconds, likewise */
+#define VALUE_BYTES 8u
+#define FIRST_VALUE 1u       /* of each file */
+#define WAITED_US   1002000u /* a second, as a clock with milliseconds measures it */
 
 const char *const updated_paths[UPDATED_FILES] = {UPDATERS_DIR "/count", UPDATERS_DIR "/replaced",
                                                   UPDATERS_DIR "/flocked", UPDATERS_DIR "/ranged",
@@ -27,10 +28,6 @@ struct value {
 	raft_index shown_at; /* the entry that made it the contents of its file; 0: none */
 	bool is_written, is_refused;
 	uint64_t n_breaks; /* of its file, when its program began */
-
-	bool has_stale_base;
-	uint64_t quorum_us;  /* when the outage of that read has ended; 0: it lasts */
-	raft_index known_at; /* the mount can know of the other hosts' changes up to this entry */
 
 	uint64_t ino, began_us; /* of its write(2) */
 	bool awaits_log; /* its file had a name then, and the write has not reached the log yet */
@@ -47,7 +44,6 @@ struct updaters_model {
 	struct updated files[UPDATED_FILES];
 	struct value *values; /* by their number */
 	size_t n_values, cap_values;
-	size_t first_stale; /* all values before this one have a current base, or a `quorum_us` */
 };
 
 static uint64_t add_value(struct updaters_model *m, struct value v)
@@ -127,15 +123,10 @@ static uint64_t read_value(const struct updaters_model *m, uint64_t ino, uint64_
 	return parse_value(m, res.data, res.data_len);
 }
 
-/* Whether the file got a value after the entry `after` and up to `until`, from any host but `except`. */
-static bool has_changed(const struct updaters_model *m, enum updated_file file,
-                        const struct sim_host *except, raft_index after, raft_index until)
+/* When the file's present value took effect. */
+static raft_index find_current(const struct updaters_model *m, enum updated_file file)
 {
-	for (const struct value *v = m->values + FIRST_VALUE + 1; v < m->values + m->n_values; v++)
-		if (v->file == file && v->host != except && v->shown_at > after &&
-		    v->shown_at <= until)
-			return true;
-	return false;
+	return m->values[m->files[file].value].shown_at;
 }
 
 /* ---- log entries ---- */
@@ -157,14 +148,6 @@ static void check_update(struct updaters_model *m, enum updated_file file, uint6
 		sim_fail(m->sim,
 		         "%s: its update under a lock replaces the value %llu, but has read %llu",
 		         v->host->name, ull(m->files[file].value), ull(v->base));
-	if (v->has_stale_base &&
-	    has_changed(m, file, v->host, m->values[v->base].shown_at,
-	                v->quorum_us != 0 ? v->known_at : last_index(m)) &&
-	    !(v->quorum_us != 0 && host_now_us(v->host) - v->quorum_us >= BASE_KEPT_US &&
-	      EXCUSED(STALE_READ_IS_OLD)))
-		sim_fail(m->sim, "%s: an update from a stale read of %s overwrites another host's",
-		         v->host->name, updated_paths[file]);
-	m->sim->totals.stale_updates += v->has_stale_base;
 	v->shown_at = last_index(m);
 }
 
@@ -231,50 +214,44 @@ void updaters_model_follow(struct updaters_model *m, const struct store_cmd *cmd
 	}
 }
 
-void updaters_model_note_quorum(struct updaters_model *m, const struct sim_host *h)
-{
-	for (struct value *v = m->values + m->first_stale; v < m->values + m->n_values; v++) {
-		if (v->host == h && v->has_stale_base && v->quorum_us == 0) {
-			v->quorum_us = host_now_us(h);
-			v->known_at = last_index(m);
-		}
-		if (v == m->values + m->first_stale && (!v->has_stale_base || v->quorum_us != 0))
-			m->first_stale++;
-	}
-}
-
 /* ---- system calls ---- */
-
-void update_note_quorum(const struct updaters_model *m, struct update *u)
-{
-	if (u->has_stale_name && u->name_known_at == 0)
-		u->name_known_at = last_index(m);
-}
 
 void update_begin(struct updaters_model *m, struct update *u)
 {
-	u->oldest = u->view->newest[u->file];
+	u->was_stale = u->kernel->mount.stale;
+	u->seen_at = u->view->newest[u->file];
+	u->first_at = find_current(m, u->file);
 	u->n_breaks = m->files[u->file].n_breaks;
 }
 
-/* The program computes its value at once, so that the model notices the end of the outage. */
+static bool may_read_old_value(const struct update *u)
+{
+	const enum read_mode read = u->kernel->options.read;
+
+	if (read == READ_LOCAL)
+		return !u->has_lock && EXCUSED(STALE_READ_IS_OLD);
+	return read == READ_AVAILABLE && u->was_stale && EXCUSED(STALE_READ_IS_OLD);
+}
+
 static void end_read(struct updaters_model *m, struct update *u, const struct syscall *call)
 {
 	const uint64_t base = parse_value(m, call->bytes, (size_t)call->result);
 	const raft_index shown_at = m->values[base].shown_at;
-	const bool is_stale = u->kernel->stale_answer_us == m->sim->now_us ||
-	                      has_changed(m, u->file, u->kernel->host, shown_at, u->name_known_at);
-	raft_index *stale_base = &u->view->stale_base[u->file];
+	const char *host = u->kernel->host->name, *path = updated_paths[u->file];
 
-	if (shown_at == 0 || shown_at < u->oldest)
-		sim_fail(m->sim, "%s reads the value %llu of %s, but has seen a newer one",
-		         u->kernel->host->name, ull(base), updated_paths[u->file]);
+	if (shown_at == 0 || shown_at < u->seen_at)
+		sim_fail(m->sim, "%s reads the value %llu of %s, but has seen a newer one", host,
+		         ull(base), path);
+	if (shown_at < u->current_at && !may_read_old_value(u))
+		sim_fail(m->sim, "%s reads the value %llu of %s, which was replaced before", host,
+		         ull(base), path);
+	if (u->locked_value != 0 && base != u->locked_value)
+		sim_fail(m->sim, "%s sees %s change under its lock", host, path);
+	u->locked_value = u->has_lock ? base : 0;
 	u->view->newest[u->file] = max_u64(u->view->newest[u->file], shown_at);
-	if (!is_stale || *stale_base == 0)
-		*stale_base = is_stale ? shown_at : 0;
-	u->value =
-	        add_value(m, (struct value){u->kernel->host, u->file, base, .n_breaks = u->n_breaks,
-	                                    .has_stale_base = is_stale});
+	if (!u->kernel->options.ro)
+		u->value = add_value(
+		        m, (struct value){u->kernel->host, u->file, base, .n_breaks = u->n_breaks});
 }
 
 void update_begin_call(struct updaters_model *m, struct update *u, struct process *p)
@@ -284,8 +261,9 @@ void update_begin_call(struct updaters_model *m, struct update *u, struct proces
 	if (p->call.kind == SYSCALL_WRITE && u->file == UPDATED_LOG)
 		u->value = add_value(m, (struct value){.host = u->kernel->host, .file = u->file});
 	v = &m->values[u->value];
-	if (p->call.kind == SYSCALL_WRITE || p->call.kind == SYSCALL_RENAME)
-		v->known_at = last_index(m);
+	u->call_began_stale = u->kernel->mount.stale;
+	if (p->call.kind == (u->file == UPDATED_BY_RENAME ? SYSCALL_OPEN : SYSCALL_READ))
+		u->current_at = find_current(m, u->file);
 	if (p->call.kind != SYSCALL_WRITE)
 		return;
 	v->ino = p->fds[0]->ino;
@@ -295,21 +273,13 @@ void update_begin_call(struct updaters_model *m, struct update *u, struct proces
 	p->call.size = VALUE_BYTES;
 }
 
-/* A mount takes an open(2) for writing for a read, because the program may go by the file's attributes. */
-static void end_stale_open(struct update *u, const struct syscall *call)
-{
-	raft_index *stale_base = &u->view->stale_base[u->file];
-
-	u->has_stale_name |= u->file == UPDATED_BY_RENAME && u->value == 0;
-	if (syscall_changes(call) && (call->flags & O_APPEND) == 0 && *stale_base == 0)
-		*stale_base = max_u64(u->view->newest[u->file], 1);
-}
-
-static void end_write(struct updaters_model *m, const struct update *u, int result)
+static void end_write(struct updaters_model *m, const struct update *u, const struct process *p)
 {
 	struct value *v = &m->values[u->value];
+	const int result = p->call.result;
 
-	if (result == -ETIMEDOUT && EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED))
+	if ((result == -ETIMEDOUT || (result == -EINTR && p->signal == CALLER_KILLED)) &&
+	    EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED))
 		return;
 	if (v->is_written != (result > 0))
 		sim_fail(m->sim, "%s: the write of its value %llu returns %d, but has %s",
@@ -323,6 +293,11 @@ static void end_lock(const struct updaters_model *m, struct update *u, const str
 	u->lock = (struct fs_lock){m->files[u->file].ino,
 	                           .flags = call->kind == SYSCALL_SETLK ? FS_F_LOCK_BYTES : 0};
 	u->is_exclusive = call->flags == F_WRLCK;
+	u->has_lock = call->flags != F_UNLCK;
+	u->locked_value = 0;
+	if (u->is_exclusive && u->call_began_stale && u->kernel->mount.stale)
+		sim_fail(m->sim, "%s gets an exclusive lock without a majority",
+		         u->kernel->host->name);
 	if (call->flags != F_UNLCK)
 		u->lock.session = client_session(u->kernel->host->client);
 }
@@ -333,49 +308,49 @@ static bool has_lost_lock(struct updaters_model *m, const struct update *u)
 	       (m->files[u->file].n_breaks != u->n_breaks && EXCUSED(BREAK_MAY_HIT_LOCK_CALL));
 }
 
-static bool overwrites(const struct syscall *call)
+static bool may_get_estale(struct updaters_model *m, const struct update *u,
+                           const struct process *p)
 {
-	return call->kind == SYSCALL_WRITE || call->kind == SYSCALL_RENAME ||
-	       (call->kind == SYSCALL_OPEN && (call->flags & O_TRUNC) != 0);
-}
-
-static bool may_be_stale(struct updaters_model *m, const struct update *u, const struct process *p)
-{
-	raft_index stale_base = u->view->stale_base[u->file];
-
-	if (stale_base == 0 && u->has_stale_name)
-		stale_base = m->values[m->values[u->value].base].shown_at;
 	if (p->fds[0] != NULL && !has_name(m, p->fds[0]->ino))
 		return true;
 	if (has_lost_lock(m, u))
 		return true;
-	/* A shared lock can be an optimistic one, which keeps no writer away. */
-	if (u->file == UPDATED_UNDER_FCNTL && !u->is_exclusive)
-		return has_changed(m, u->file, NULL, u->oldest, last_index(m));
-	return !is_locked(u->file) && stale_base != 0 && overwrites(&p->call) &&
-	       has_changed(m, u->file, NULL, stale_base, last_index(m));
+	/* A shared lock that the mount has granted itself may keep no writer away. */
+	if (u->file != UPDATED_UNDER_FCNTL || u->is_exclusive)
+		return false;
+	return find_current(m, u->file) > (u->was_stale ? u->seen_at : u->first_at);
+}
+
+/* Whether the saved copy may lack the file, or the version that the mount has read. */
+static bool may_lack_copy(const struct update *u)
+{
+	const struct kernel *k = u->kernel;
+
+	return k->mount.stale &&
+	       (u->view->newest[u->file] == 0 ||
+	        client_seen(k->host->client).pos.index > available_copy(k->available)->index);
 }
 
 static void check_error(struct updaters_model *m, const struct update *u, const struct process *p)
 {
-	const bool is_lock = p->call.kind == SYSCALL_FLOCK || p->call.kind == SYSCALL_SETLK;
+	const bool is_lock = syscall_locks(&p->call) && p->call.flags != F_UNLCK;
 	const int result = p->call.result;
 
 	m->sim->totals.refused_updates += result == -ESTALE;
-	if (result == -ESTALE && may_be_stale(m, u, p))
+	if (result == -ESTALE && may_get_estale(m, u, p))
 		return;
 	if (result == -EAGAIN && is_lock && !p->call.waits && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED))
 		return;
 	if ((result == -EROFS || result == -ETIMEDOUT || result == -ENOLCK) && has_lost_lock(m, u))
 		return;
-	/* A read fails at once if the saved copy has never had its file. */
-	if (result == -ETIMEDOUT && u->kernel->mount.stale && !syscall_changes(&p->call) &&
-	    u->view->newest[u->file] == 0 && EXCUSED(SAVED_COPY_IS_INCOMPLETE))
+	if ((result == -EROFS || result == -ETIMEDOUT) && is_lock && p->call.flags == F_WRLCK &&
+	    u->kernel->mount.stale)
 		return;
-	if (result == -ENOENT && u->kernel->mount.stale && u->view->newest[u->file] == 0 &&
-	    EXCUSED(STALE_READ_IS_OLD))
+	if (result == -ETIMEDOUT && may_lack_copy(u) && EXCUSED(SAVED_COPY_IS_INCOMPLETE))
 		return;
-	mount_check_syscall(p, u->is_exclusive);
+	if (result == -ENOENT && u->seen_at == 0 && may_read_old_value(u))
+		return;
+	mount_check_syscall(p);
 }
 
 void update_end_call(struct updaters_model *m, struct update *u, const struct process *p)
@@ -383,16 +358,11 @@ void update_end_call(struct updaters_model *m, struct update *u, const struct pr
 	const struct syscall *call = &p->call;
 
 	if (call->kind == SYSCALL_WRITE)
-		end_write(m, u, call->result);
+		end_write(m, u, p);
 	if (call->result < 0)
 		check_error(m, u, p);
-	else if (call->kind == SYSCALL_OPEN && u->kernel->mount.stale)
-		end_stale_open(u, call);
 	else if (call->kind == SYSCALL_READ)
 		end_read(m, u, call);
-	else if (call->kind == SYSCALL_FLOCK || call->kind == SYSCALL_SETLK)
+	else if (syscall_locks(call))
 		end_lock(m, u, call);
-	else if (call->kind == SYSCALL_WRITE || call->kind == SYSCALL_RENAME)
-		u->view->newest[u->file] =
-		        max_u64(u->view->newest[u->file], m->values[u->value].shown_at);
 }

@@ -106,7 +106,8 @@ static void handle_reply(void *ctx)
 
 	if (has_slept_since_reply(t))
 		clear_timeouts(t);
-	t->process->has_reply = false;
+	t->process->has_reply = t->process->is_in_call = false;
+	t->process->call.result = t->err;
 	if (t->err == 0 && t->opcode == FUSE_LOOKUP)
 		dcache_take_entry(d, &d->names[t->name], &t->reply.entry, t->asked_version);
 	else if (t->err == 0 && t->opcode == FUSE_GETATTR)
@@ -118,7 +119,7 @@ static void handle_reply(void *ctx)
 		load_note_host_success(t->walker->host);
 	else if (!((t->err == -ENOENT || t->err == -EEXIST || t->err == -ESTALE) &&
 	           EXCUSED(RANDOM_CHANGES_MAY_FAIL)))
-		mount_check_result(t->walker->host, t->err, t->walker->kernel.options.timeout_ms);
+		mount_check_syscall(t->process);
 	end_call(t);
 }
 
@@ -162,6 +163,18 @@ static void on_reply(struct process *p, int err, const void *body, size_t len)
 
 /* ---- requests ---- */
 
+/* To the mount, open(2) looks like stat(2), and truncate(2) like chmod(2). */
+static enum syscall_kind call_of_opcode(uint32_t opcode)
+{
+	switch (opcode) {
+	case FUSE_MKDIR: return SYSCALL_MKDIR;
+	case FUSE_RMDIR: return SYSCALL_RMDIR;
+	case FUSE_RENAME: return SYSCALL_RENAME;
+	case FUSE_SETATTR: return SYSCALL_TRUNCATE;
+	default: return SYSCALL_OPEN;
+	}
+}
+
 static void deliver_request(void *ctx)
 {
 	struct thread *t = ctx;
@@ -185,6 +198,8 @@ static void deliver_request(void *ctx)
 		                            sizeof(zeros.mkdir), 2};
 	else if (t->opcode == FUSE_RENAME)
 		r = (struct kernel_request){t->opcode, r.ino, &rename, names, sizeof(rename), 4};
+	t->process->call = (struct syscall){.kind = call_of_opcode(t->opcode)};
+	kernel_enter(t->process);
 	kernel_send(t->process, &r, on_reply);
 }
 
@@ -250,12 +265,14 @@ static void boot(struct sim_load *load, struct sim_walker *w, unsigned number)
 	static const uint64_t ticks_ms[] = {1, 4, 10};
 	struct sim *s = load->sim;
 	struct client_opts opts = {.session_timeout_ms = 10000, .cache_bytes = 1u << 20};
+	struct mount_options options;
 
 	w->host = load_add_host(load, "walker", number, mount_draw_clock_rate(s));
 	load_await_host(w->host);
 	w->threads_host = load_add_host(load, "threads", number, 1000);
 	dcache_init(&w->dcache, w->host, ticks_ms[rng_below(&s->rng, 3)]);
-	kernel_mount_dir(&w->kernel, w->host, &opts, load->ino, 3000, &w->dcache);
+	options = kernel_draw_options(w->host, 3000);
+	kernel_mount_dir(&w->kernel, w->host, &opts, &options, load->ino, &w->dcache);
 	host_plan_handover(w->host, hand_over, w);
 	host_after(w->host, FAULT_EVERY_US, cause_faults, w);
 	for (struct thread *t = w->threads; t < w->threads + THREADS; t++) {
@@ -282,6 +299,14 @@ static void check_walkers(struct sim *s, const struct store_cmd *cmd, const stru
 		dcache_check(&s->walkers[i].dcache);
 }
 
+static const char *find_work(const struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.walkers; i++)
+		if (kernel_has_old_call(&s->walkers[i].kernel))
+			return "a system call has not returned";
+	return NULL;
+}
+
 static void stop_walkers(struct sim *s)
 {
 	for (unsigned i = 0; i < s->plan.walkers; i++)
@@ -300,6 +325,7 @@ const struct load_kind walkers_load = {
         .needs_inode = true,
         .start = start_walkers,
         .check = check_walkers,
+        .find_work = find_work,
         .stop = stop_walkers,
         .free = free_walkers,
 };

@@ -616,26 +616,16 @@ static void end_write(struct script_watch *sw, const struct process *p)
 
 /* ---- entry points for all system calls ---- */
 
-/* A handled SIGTERM ends only a read without a lock. */
-static bool may_be_interrupted(const struct script_watch *sw, const struct process *p)
-{
-	if (p->signal != CALLER_HANDLES_STOP)
-		return p->signal != CALLER_CONTINUES;
-	if (p->call.kind == SYSCALL_FLOCK || p->call.kind == SYSCALL_SETLK)
-		return false;
-	return !syscall_changes(&p->call) && p->call.kind != SYSCALL_FSYNC &&
-	       p->call.kind != SYSCALL_CLOSE &&
-	       !(p->call.kind == SYSCALL_READ && sw->lock.is_held && !may_have_lost_lock(sw));
-}
-
 static void check_result(struct script_watch *sw, const struct process *p)
 {
-	const bool is_lock = p->call.kind == SYSCALL_FLOCK || p->call.kind == SYSCALL_SETLK;
+	const bool is_lock = syscall_locks(&p->call);
 	const bool waits = is_lock && p->call.waits;
 	const int result = p->call.result;
 
-	if (result == -EINTR && (may_be_interrupted(sw, p) || (waits && p->was_interrupted)))
+	if (result == -EINTR) {
+		mount_check_syscall(p);
 		return;
+	}
 	if (result == -ESTALE && sw->lock.session != 0 && !(is_lock && sw->lock.is_released) &&
 	    may_have_lost_lock(sw))
 		return;
@@ -654,7 +644,7 @@ static void check_result(struct script_watch *sw, const struct process *p)
 		return;
 	/* A call that has waited must not do what its program meant to do under a lock. */
 	if ((result != -EROFS && result != -ETIMEDOUT) || !has_lost_lock(sw))
-		mount_check_syscall(p, sw->lock.is_held);
+		mount_check_syscall(p);
 	sw->has_failed |= result < 0;
 	if (p->call.kind == SYSCALL_CLOSE && !sw->has_failed)
 		load_note_host_success(sw->host);
@@ -679,6 +669,8 @@ void watch_syscall_begin(struct script_watch *sw, struct process *p)
 		break;
 	case SYSCALL_CLOSE: begin_close(sw, p); break;
 	case SYSCALL_GETLK:
+	case SYSCALL_MKDIR:
+	case SYSCALL_RMDIR:
 	case SYSCALL_RENAME:
 	case SYSCALL_TRUNCATE:
 	case SYSCALL_FSYNC: break;
@@ -701,6 +693,8 @@ void watch_syscall_end(struct script_watch *sw, const struct process *p)
 		break;
 	case SYSCALL_CLOSE: end_close(sw, p); break;
 	case SYSCALL_GETLK:
+	case SYSCALL_MKDIR:
+	case SYSCALL_RMDIR:
 	case SYSCALL_RENAME:
 	case SYSCALL_TRUNCATE:
 	case SYSCALL_FSYNC: break;

@@ -118,6 +118,7 @@ static void boot(struct workstation *w, uint64_t root)
 {
 	struct sim *s = w->host->sim;
 	struct client_opts opts = {0};
+	struct mount_options options;
 
 	*w = (struct workstation){.host = w->host};
 	w->session_ms = (uint32_t)rng_between(&s->rng, 700, 2000);
@@ -125,9 +126,10 @@ static void boot(struct workstation *w, uint64_t root)
 	opts.session_timeout_ms = w->session_ms;
 	opts.cache_bytes = rng_permille(&s->rng, 500) ? MOUNT_CACHE_BYTES : 0;
 	opts.prefetches = s->plan.prefetch != 0;
-	kernel_mount_dir(
-	        &w->kernel, w->host, &opts, root,
-	        rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : TIMEOUT_MS_MAX), NULL);
+	options = kernel_draw_options(
+	        w->host,
+	        rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : TIMEOUT_MS_MAX));
+	kernel_mount_dir(&w->kernel, w->host, &opts, &options, root, NULL);
 	host_plan_handover(w->host, hand_over, w);
 	for (struct script_run *r = w->terminals; r < w->terminals + TERMINALS; r++) {
 		*r = (struct script_run){
@@ -207,14 +209,8 @@ static void allow_last_script(struct workstation *w)
 {
 	propose_at_leaders(w->host->sim,
 	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), 0}});
-	if (!EXCUSED(TIMEOUT_IS_SHORTER_THAN_CALL))
-		return;
-	/* Shorten no limit, because a call that is waiting is judged by the limit with which it began. */
-	w->kernel.options.timeout_ms = TIMEOUT_MS_MAX;
-	if (w->kernel.options.outage_ms < TIMEOUT_MS_MAX)
-		w->kernel.options.outage_ms = TIMEOUT_MS_MAX;
-	else if (w->kernel.options.outage_ms > TIMEOUT_MS_MAX)
-		sim_trace(w->host->sim, "%s: keeps its longer limit for outages", w->host->name);
+	if (w->kernel.options.has_timeout && EXCUSED(TIMEOUT_IS_SHORTER_THAN_CALL))
+		w->kernel.options.timeout_ms = TIMEOUT_MS_MAX;
 }
 
 static void tick(void *ctx)
