@@ -480,6 +480,8 @@ static void on_result(void *ctx, const struct fs_result *res)
 		handle_nameless_file(r, sent);
 	else if (has_had_no_effect(r, res->err))
 		retry_request(r, sent);
+	else if (res->err == RFS_ESESSION && r->interrupted && progress_is_blocking_lock(r))
+		request_fail(r, -EINTR);
 	else
 		request_end(r, res);
 }
