@@ -79,6 +79,7 @@ static const struct field change_list[] = {
         [19] = FIELD(r.origin.source.command),
         [20] = FIELD(r.origin.source.program),
         [21] = FIELD(r.origin.source.user),
+        [22] = FIELD(r.is_withdrawn),
 };
 #undef STRUCT
 
@@ -239,6 +240,7 @@ static struct client_req *restore_change(struct client *c, const struct saved_ch
 	r->waits_for = s->r.waits_for;
 	r->sent = s->r.sent;
 	r->maybe = s->r.maybe;
+	r->is_withdrawn = s->r.is_withdrawn;
 	r->interrupted = s->r.interrupted;
 	r->may_cache = s->r.may_cache;
 	r->is_outstanding = s->r.is_outstanding;

@@ -122,18 +122,24 @@ static void finish_request(struct route *rt, struct client_req *r, const struct 
 }
 
 /* A leader has refused a change because disks are full. So its own log has no copy of the change, and
- * it will make none. But the caller may get ENOSPC only if no other node can make the change. */
+ * it will make none. But the caller may get ENOSPC only if no other node can make the change.
+ *
+ * If another node may have a copy, the client *withdraws* the change. It sends a stand-in with the same sequence number:
+ * a LOCK_CANCEL of no lock, which full disks accept, and which fails with ENOENT. The nodes execute only the first of
+ * the two, and answer the other one with the stored reply. */
 static void take_refusal(struct route *rt, struct link *l, struct client_req *r,
                          const struct fs_result *res)
 {
 	bool is_outdated = l != rt->leader->target && l != chosen_for(rt->chosen, r);
 
-	if (is_outdated || r->open_mask != 0)
+	if (is_outdated || r->open_mask != 0) {
 		retry_busy_later(rt, r);
-	else if (r->maybe && r->maybe_at != l->id)
-		route_time_out(rt, r);
-	else
+	} else if (r->maybe && r->maybe_at != l->id) {
+		r->is_withdrawn = true;
+		retry_busy_later(rt, r);
+	} else {
 		finish_request(rt, r, res);
+	}
 }
 
 /* A change of an ended session is not sent again, so it cannot wait after the last node has refused it. */
@@ -238,6 +244,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		lock_queued(rt->session, r, l, reply->result.value);
 	} else if (err == -ENOENT && r->waits_for != 0) {
 		lock_gone(r);
+	} else if (err == -ENOENT && r->is_withdrawn) {
+		finish_request(rt, r, &(struct fs_result){.err = -ENOSPC, .index = reply->result.index});
 	} else if (err == 0 && r->cancel != NULL) {
 		lock_granted_while_cancelling(r, reply->result.value);
 	} else if (lease_doubts_read(rt->lease, r->op)) {
@@ -297,6 +305,8 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 	req_set_open(r, l);
 	lease_prepare(rt->lease, r, l, &w);
 	local_cache_prepare(rt->local_cache, r, &w);
+	if (r->is_withdrawn && r->waits_for == 0)
+		w.op = (struct fs_op){.kind = FS_OP_LOCK_CANCEL};
 	link_send_in_turn(l, FRAME_REQUEST, &w);
 }
 

@@ -38,7 +38,6 @@ struct host_record {
 	unsigned reached;     /* a mask of nodes */
 	uint64_t busy_until_us;
 	bool had_lease;
-	bool is_refused;       /* for lack of space, since it was last served */
 	uint64_t used_session; /* since the last tick */
 	/* When it last used a session that was suspended, or had ended for good; on its own clock. */
 	uint64_t suspended_us, ended_us;
@@ -97,7 +96,6 @@ void availability_note_reply(struct sim_host *h, int err)
 
 	if (err == -ENOSPC || (err == RFS_EBUSYLIMIT && s->now_us < s->seems_full_until_us)) {
 		availability_interrupt(h, s->plan.delay_max_us);
-		h->record->is_refused = true;
 	} else if (err == RFS_EBUSYLIMIT && s->plan.uncommitted_bytes < SMALL_QUEUE_BYTES) {
 		record_of(h)->busy_until_us = s->now_us + call_us(s);
 	}
@@ -186,7 +184,6 @@ static void record_host(struct sim_host *h, size_t at)
 	if (r->had_lease && !has_lease)
 		await_leases(h->sim);
 	r->had_lease = has_lease;
-	r->is_refused &= service == SERVICE_NONE;
 	r->clock_us[at] = host_now_us(h);
 	r->service[at] = (uint8_t)service;
 	follow_session(h);
@@ -381,8 +378,7 @@ bool availability_explains(const struct failed_call *call)
 	/* availability_check_expiry() has judged the end of the session. */
 	if (has_lost_session(call, call->server != NULL ? call->server : call->host))
 		return true;
-	return was_unserved(call, call_us(s) + find_detour_us(call)) ||
-	       (call->host->record->is_refused && EXCUSED(FULL_DISKS_HIDE_OUTCOME));
+	return was_unserved(call, call_us(s) + find_detour_us(call));
 }
 
 void availability_check_expiry(struct sim *s, uint64_t session)

@@ -31,7 +31,7 @@ START_TEST(test_enospc_counts_if_only_the_refusing_node_has_a_lost_copy)
 }
 END_TEST
 
-START_TEST(test_the_outcome_is_unknown_if_another_node_has_a_lost_copy)
+START_TEST(test_enospc_waits_until_the_lost_copy_of_another_node_is_harmless)
 {
 	struct got g;
 
@@ -41,7 +41,25 @@ START_TEST(test_the_outcome_is_unknown_if_another_node_has_a_lost_copy)
 	fake_stop(fake_node(f, 1));
 	RUN_UNTIL(g.calls == 1);
 	ck_assert_uint_eq(fake_node(f, 2)->refusals, 0);
-	ck_assert_int_eq(g.err, RFS_EUNKNOWN);
+	ck_assert_int_eq(g.err, -ENOSPC);
+	ck_assert_uint_eq(seen(2, FS_OP_LOCK_CANCEL), 1);
+}
+END_TEST
+
+START_TEST(test_a_refused_change_succeeds_if_its_lost_copy_was_applied)
+{
+	struct got g;
+
+	put_and_wait();
+	fake_node(f, 1)->drops_applied = true;
+	(void)put(&g, LONG_MS);
+	RUN_UNTIL(!fake_node(f, 1)->drops_applied);
+	refuse_next_request(2);
+	fake_elect(f, 2);
+	fake_stop(fake_node(f, 1));
+	RUN_UNTIL(g.calls == 1);
+	ck_assert_uint_eq(seen(2, FS_OP_LOCK_CANCEL), 1);
+	ck_assert_int_eq(g.err, 0);
 }
 END_TEST
 
@@ -114,7 +132,8 @@ int main(void)
 	TCase *t = add_tcase(s, "refusals", setup_started);
 
 	tcase_add_test(t, test_enospc_counts_if_only_the_refusing_node_has_a_lost_copy);
-	tcase_add_test(t, test_the_outcome_is_unknown_if_another_node_has_a_lost_copy);
+	tcase_add_test(t, test_enospc_waits_until_the_lost_copy_of_another_node_is_harmless);
+	tcase_add_test(t, test_a_refused_change_succeeds_if_its_lost_copy_was_applied);
 	tcase_add_test(t, test_enospc_does_not_count_while_another_node_may_still_answer);
 	tcase_add_test(t, test_a_node_remembers_a_refusal_until_the_session_ends);
 	tcase_add_test(t, test_refusals_are_limited_but_the_oldest_request_always_gets_its_answer);

@@ -74,6 +74,7 @@ struct client_req {
 	bool maybe;
 	/* If `maybe` is set: the node to which the change was sent; 0: it was sent to several nodes. */
 	raft_id maybe_at;
+	bool is_withdrawn; /* the nodes get a stand-in instead of the change; see take_refusal() */
 
 	/* If this is a lock request that waits in the lock's queue: the index of its log entry. Otherwise 0. */
 	uint64_t waits_for;
