@@ -95,7 +95,7 @@ static void pass_on_seen(const struct client *from, struct client *to)
 
 static void begin_stale_reads(struct available *a)
 {
-	log_warn("no quorum answers: reads are stale and come from %s%s; changes wait or fail",
+	log_warn("no quorum answers: reads are stale and come from %s%s",
 	         source_name(a), a->local != NULL ? ", or fail if it serves no data" : "");
 	a->state.stale_since_s = a->shell.date_s(a->shell.ctx);
 	if (a->local != NULL)
@@ -110,7 +110,7 @@ static void begin_stale_reads(struct available *a)
 
 static void end_stale_reads(struct available *a)
 {
-	log_info("a quorum answers again: reads are linearizable, and changes are possible");
+	log_info("a quorum answers again: reads are linearizable");
 	cancel_lookup(&a->local_root_lookup);
 	if (a->root_lookup != NULL)
 		a->state.root = 0; /* the inode from a stale read may be outdated */
@@ -209,8 +209,7 @@ static bool reads_history(const struct fs_op *op)
 
 enum available_route available_choose_route(const struct available *a, const struct fs_op *op)
 {
-	/* RELEASE only frees a closed file, and no process waits for it. */
-	if (!a->state.stale || op->kind == FS_OP_RELEASE)
+	if (!a->state.stale)
 		return a->state.root != 0 ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
 	if (fs_op_is_write(op->kind) || fs_op_has(op->kind, FS_NEVER_STALE) || reads_history(op))
 		return AVAILABLE_REFUSE;

@@ -1,5 +1,5 @@
-/* The mount option read=available. While a quorum answers, the mount works as usual. Without a
- * quorum the mount is *stale*: changes wait or fail, and reads are answered on this host. The source of
+/* The mount options ro,read=available. While a quorum answers, the mount works as usual. Without a
+ * quorum the mount is *stale*: reads are answered on this host. The source of
  * these reads is the local node or, on a host without a node, the saved copy.
  *
  *   available.c   chooses the source, and says where each request must go; request.c sends it

@@ -42,8 +42,6 @@ bool owned_must_wait(const struct request *r)
 	rfs_check(!owned_is_removal(r) || r->listed_in == &r->inode->changes);
 	if (owned_is_removal(r))
 		return r->inode->changes != r;
-	/* A read without an open file waits while the mount removes the owned file. Stale reads
-	 * do not wait, because the removal cannot finish without a quorum. */
-	return !r->is_change && r->args.file == NULL && !r->mount->stale &&
-	       owned_is_removing(r->mount, r->inode->ino);
+	/* A read without an open file waits while the mount removes the owned file. */
+	return !r->is_change && r->args.file == NULL && owned_is_removing(r->mount, r->inode->ino);
 }

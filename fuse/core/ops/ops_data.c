@@ -64,7 +64,7 @@ static bool lacks_right(const struct fs_attr *attr, int flags)
 static void open_checked_done(struct request *r, const struct fs_result *res)
 {
 	if (!in_use_may_open(r->mount, r->caller, &res->attr) ||
-	    (!request_is_stale(r) && owned_is_removing(r->mount, r->args.ino))) {
+	    owned_is_removing(r->mount, r->args.ino)) {
 		request_reply_code(r, ESTALE);
 	} else if (lacks_right(&res->attr, r->args.open_flags)) {
 		failures_note_refusal(r, "open", ACCESS_WRITE);

@@ -44,6 +44,6 @@ void requests_reroute(struct mount *m)
 	if (mount_reads_available(m))
 		reroute_stale_reads(m);
 	requests_resume_queue(m, &m->session_waiters);
-	/* Reads that waited for the removal of an owned file can continue once the mount is stale. */
+	/* A request that waits for an UNLOCK cannot be sent while the mount is stale. */
 	requests_resume_waiters(m);
 }
