@@ -176,6 +176,10 @@ static void reply_attr(struct request *r, const struct fs_result *res, bool kern
 	}
 	if (res->attr.ino == FS_ROOT_INO)
 		top_directory_note_attr(m, &res->attr);
+	if (r->args.kind == REQUEST_REMEMBERED && top_directory_denies_search(r)) {
+		request_reply_code(r, EACCES);
+		return;
+	}
 	kernel_inodes_update(&m->kernel_inodes, &res->attr);
 	i = inode_find(&m->inodes, res->attr.ino);
 	if (i != NULL && truncation_is_pending_for(i, r->caller))

@@ -12,10 +12,24 @@
 
 #define CHECK_SIGNALS_EVERY_MS 50u   /* FUSE reports only the first signal; /proc shows the others */
 #define NO_SIGNALS_MS          3000u /* must be longer than an election */
+#define AFTER_INTERRUPT_MS     100u
 
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 {
 	return m->shell->processes->signals(m, tid);
+}
+
+static struct last_interrupt *interrupt_slot(const struct request *r)
+{
+	return &r->mount->interrupts[(unsigned)r->caller % MOUNT_INTERRUPTS];
+}
+
+static bool follows_interrupt(const struct request *r)
+{
+	const struct last_interrupt *last = interrupt_slot(r);
+
+	return r->caller > 0 && last->pid == r->caller && r->began_ms - last->at_ms < AFTER_INTERRUPT_MS &&
+	       !progress_has_no_signals(r) && outage_lasts(r->mount);
 }
 
 /* End a request if its caller has received a signal that requires this. Any signal ends the wait
@@ -31,10 +45,13 @@ static bool end_if_interrupted(struct request *r)
 	switch (read_signals(r->mount, r->caller)) {
 	case CALLER_CONTINUES: return false;
 	case CALLER_UNKNOWN: /* the signal may be harmless, so wait for the result */
-		if (sent)
-			return false;
-		/* fall through */
-	case CALLER_STOPS: request_fail(r, sent ? RFS_EUNKNOWN : -EINTR); return true;
+		if (!sent)
+			request_fail(r, -EINTR);
+		return !sent;
+	case CALLER_STOPS:
+		*interrupt_slot(r) = (struct last_interrupt){r->caller, mount_now_ms(r->mount)};
+		request_fail(r, sent ? RFS_EUNKNOWN : -EINTR);
+		return true;
 	case CALLER_KILLED: request_fail(r, -EINTR); return true;
 	}
 	return false;
@@ -133,6 +150,8 @@ static bool check_request(struct request *r, uint64_t now)
 		request_fail(r, RFS_ENOQUORUM);
 	} else if (is_stopping_unreported(r, now)) {
 		request_fail(r, RFS_EUNKNOWN);
+	} else if (follows_interrupt(r)) {
+		give_up(r, -EINTR);
 	} else if (!request_is_stale(r) && outage_is_refusal(r->mount)) {
 		give_up(r, -EACCES);
 	} else if (!(r->interrupted && end_if_interrupted(r)) && !end_if_outage_requires(r)) {

@@ -5,7 +5,10 @@
  * like a missing file, and a program that repeats a write would write twice.
  *
  * After such a signal, the reply has 0.1 s to arrive. If it does not arrive, a change that was sent ends with ETIMEDOUT,
- * because its outcome is unknown, and everything else with EINTR. */
+ * because its outcome is unknown, and everything else with EINTR.
+ *
+ * A program may make further calls before it acts on Ctrl-C, as bash does in `cd`, and Python for its traceback. So the
+ * thread's waits also end during the next 0.1 s. */
 #ifndef RFS_FUSE_CHECKS_H
 #define RFS_FUSE_CHECKS_H
 

@@ -84,7 +84,7 @@ static unsigned permission_of(const struct request *r)
 	return r->args.op.kind == FS_OP_READDIR && r->args.op.ino == FS_ROOT_INO ? R_OK : 0;
 }
 
-static bool is_denied(const struct request *r)
+static bool is_denied(const struct request *r, unsigned permission)
 {
 	const struct mount *m = r->mount;
 	const struct mount_processes *ask = m->shell->processes;
@@ -93,7 +93,7 @@ static bool is_denied(const struct request *r)
 	struct acl acl;
 	bool has_acl, may;
 
-	if (!m->top.has_changed || !m->options->check_permission || permission_of(r) == 0)
+	if (!m->options->check_permission || permission == 0)
 		return false;
 	who = requester_of(r->req);
 	if (who.uid == 0)
@@ -101,9 +101,17 @@ static bool is_denied(const struct request *r)
 	user = (struct local_user){.uid = who.uid, .gid = who.gid};
 	user.has_groups = ask->get_groups != NULL && ask->get_groups(m, r->caller, &user.groups);
 	has_acl = m->options->acl && m->top.acl_len > 0 && acl_get(&acl, m->top.acl, m->top.acl_len) == 0;
-	may = local_user_may(&user, &m->top.attr, has_acl ? &acl : NULL, permission_of(r));
+	may = local_user_may(&user, &m->top.attr, has_acl ? &acl : NULL, permission);
 	buf_free(&user.groups);
 	return !may;
+}
+
+bool top_directory_denies_search(const struct request *r)
+{
+	const struct top_directory *top = &r->mount->top;
+
+	return progress_of(r)->has_its_place && (top->has_changed || r->began_ms <= top->changed_ms) &&
+	       is_denied(r, X_OK);
 }
 
 /* `code` is the error of the query. The next request then begins another one. */
@@ -116,13 +124,15 @@ static void end_waiters(struct mount *m, int code)
 		m->top.state = TOP_CURRENT;
 	DL_COUNT2(m->top.waiters, r, n, wait_next);
 	while (n-- > 0 && (r = m->top.waiters) != NULL && !m->closing) {
-		if (code != 0 || is_denied(r))
+		if (code != 0 || (m->top.has_changed && is_denied(r, permission_of(r))))
 			request_fail(r, code != 0 ? code : -EACCES);
 		else
 			request_resume(r);
 	}
-	if (code == 0)
+	if (code == 0 && m->top.has_changed) {
 		m->top.has_changed = false;
+		m->top.changed_ms = mount_now_ms(m);
+	}
 }
 
 /* ---- asking the cluster ---- */

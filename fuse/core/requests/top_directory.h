@@ -25,5 +25,8 @@ struct fs_attr top_directory_recall(struct mount *m);
 
 /* Whether `r` must wait in mount.top.waiters. If so, this asks the cluster for what is missing. */
 bool top_directory_holds_back(const struct request *r);
+/* Call this when the cluster has answered the request `r` for the attributes. The kernel ignores that answer if another
+ * process has got one from memory meanwhile, so the mount must refuse a call that has waited at the permission check. */
+bool top_directory_denies_search(const struct request *r);
 
 #endif

@@ -51,6 +51,13 @@ struct last_timeout {
 	bool call_continues, was_second_call;
 };
 
+/* The last wait of a thread that Ctrl-C has ended; see checks.h. */
+#define MOUNT_INTERRUPTS 16u
+struct last_interrupt {
+	pid_t pid;
+	uint64_t at_ms;
+};
+
 /* The inode that a thread looked up last: if the thread opens it, its existence is not checked. */
 #define MOUNT_LOOKUPS 256u
 struct last_lookup {
@@ -148,6 +155,7 @@ struct top_directory {
 	struct fs_statfs space;
 	struct client_req *query, *space_query; /* NULL: none is unanswered */
 	bool has_changed;         /* the query has found other permissions than the kernel has got */
+	uint64_t changed_ms;      /* when a query that found this last ended */
 	struct request *waiters;
 };
 
@@ -196,6 +204,7 @@ struct mount {
 	bool kernel_refuses_mappings; /* shared ones, of files that are open for direct I/O */
 
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
+	struct last_interrupt interrupts[MOUNT_INTERRUPTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */
 	struct found_file found[MOUNT_FOUND_FILES];   /* by pid */
 	struct repeated_calls repeated_calls;

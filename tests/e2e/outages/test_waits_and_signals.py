@@ -3,6 +3,7 @@
 import os
 import signal
 import sys
+import time
 
 from caches import wait_cached
 from callers import all_wait, results_of
@@ -135,6 +136,7 @@ def test_ctrl_c_at_a_terminal_ends_the_waits_of_python_and_bash(env):
             wait_for(lambda: terminal.popen.pid in waiting_seconds(site.here), 10, f"{line} to wait", every=0.05)
             terminal.type("\x03")
             terminal.expect(reaction, 5)
+            time.sleep(0.2)  # a call within 0.1 s would count as part of the interrupted command
 
         for line in f"open('{conf}').read()", f"os.mkdir('{site.here / 'd/new'}')":
             interrupt(python, line, r"KeyboardInterrupt\s+>>> ")
