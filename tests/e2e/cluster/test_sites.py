@@ -37,7 +37,8 @@ def test_a_standby_shows_its_age_and_serves_its_host_without_the_link(env):
         a = cluster.host("a").init()
         (a / "color").write_text("blue")
         d, = join_standbys(cluster, a, "d")
-        equal((voters_of(a), (d / "color").read_text()), ([a.id], "blue"), "the voters, and the file on the standby's host")
+        copy = d.add_copy()
+        equal((voters_of(a), (copy / "color").read_text()), ([a.id], "blue"), "the voters, and the file on the standby's host")
         wait_for(lambda: (standbys_of(a)[d.id] or 99) < 3, 10, "a small age")
         says(a.ctl("status"), r"standby: node 2 \(d\) is [\d.]+ s behind")
         # `status` asked the standby directly. Once the link is cut, it depends on the standby's last report to the main site.
@@ -49,7 +50,7 @@ def test_a_standby_shows_its_age_and_serves_its_host_without_the_link(env):
         cut_at = time.monotonic()
         (a / "color").write_text("green")  # the standby's mount has read this file, but must not delay the write
         check(time.monotonic() - cut_at < slow(1), f"the write has taken {time.monotonic() - cut_at:.1f} s")
-        wait_for(lambda: reads(d / "color", "blue"), 20, "the old value on the standby's host")
+        wait_for(lambda: reads(copy / "color", "blue"), 20, "the old value on the standby's host")
         d.kill()
         d.start()
         for host in a, d:
@@ -58,7 +59,7 @@ def test_a_standby_shows_its_age_and_serves_its_host_without_the_link(env):
         d.ctl("backup", env.dir / "without-link", "--without-majority")
 
         cluster.network.heal()
-        wait_for(lambda: reads(d / "color", "green") and standbys_of(a)[d.id] < 3, 30, "the standby to catch up")
+        wait_for(lambda: reads(copy / "color", "green") and standbys_of(a)[d.id] < 3, 30, "the standby to catch up")
 
 
 @limit(90)

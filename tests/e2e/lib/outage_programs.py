@@ -1,7 +1,8 @@
 """Real programs that store the records 1, 2, 3 and so on in a directory of a mount, for outages/test_outage_table.py.
 
     program = Redis(host, other_host, "name", scratch)  # two ManagedHosts with network namespaces, and a local directory
-    program.start()
+    program.start()                                     # sets the program up
+    program.may_store.set()
     ...                                                 # an outage
     program.end_soon()
     program.join()
@@ -61,7 +62,7 @@ class Program(threading.Thread):
         super().__init__(daemon=True)
         self.host, self.other, self.dir, self.other_dir, self.scratch = host, other, host / name, other / name, scratch
         self.console, self.server, self.error, self.count, self.last = None, None, None, 0, None
-        self.port = next(PORTS)
+        self.port, self.may_store = next(PORTS), threading.Event()
 
     @classmethod
     def prepare(cls, directory):
@@ -71,6 +72,7 @@ class Program(threading.Thread):
         try:
             self.dir.mkdir()
             self.console = self.open()
+            self.may_store.wait()
             while self.count != self.last:
                 self.store(self.count + 1)
                 self.count += 1

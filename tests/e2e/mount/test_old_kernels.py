@@ -29,9 +29,10 @@ def test_the_mount_opens_no_file_in_proc_that_execve_locks():
     """Only the tests in Debian's kernels would notice such a file. See fuse/proc/files.h; watched.c runs in the notifier."""
     code = "".join(re.sub(r"/\*.*?\*/", "", path.read_text(), flags=re.S)
                    for path in (TREE / "fuse").rglob("*.c") if path.name != "watched.c")
-    # These two functions run only for a single thread that waits in another call: see find_thread() in fuse/core/open_files/commands.c.
-    code, n = re.subn(r"^(static bool may_be_shell|static bool is_worker)\(.*?^}", "", code, flags=re.S | re.M)
-    equal(n, 2, "the functions that may read more")
+    # Two functions run only for a single thread that waits in another call: see find_thread() in fuse/core/open_files/commands.c.
+    # is_in_foreground() first makes sure that the process is not in that part of execve(2).
+    code, n = re.subn(r"^static bool (may_be_shell|is_worker|is_in_foreground)\(.*?^}", "", code, flags=re.S | re.M)
+    equal(n, 3, "the functions that may read more")
     used = set(re.findall(r'"/proc/%[.\w]+/(\w+)', code) + re.findall(r'proc_(?!number)\w+\(\w+, "(\w+)', code))
     used |= set(re.search(r'THREAD_STATUS \? "(\w+)" : "(\w+)"', code).groups())
     equal(used, {"comm", "status", "statm", "schedstat", "mountinfo", "fdinfo", "syscall", "environ"}, "the files of other processes")

@@ -116,6 +116,10 @@ def run_through(event, site, kinds, scratch):
     site.programs = list(rows.values())
     for program in site.programs:
         program.start()
+    # Copying a database takes much longer beside programs that already store records.
+    wait_for(lambda: all(p.console or p.error for p in site.programs), 180, "the programs to start", every=0.1)
+    for program in site.programs:
+        program.may_store.set()
     wait_for(lambda: all(p.count >= RECORDS_BEFORE or p.error for p in site.programs), 180, "the first records", every=0.1)
     early = {title: program.error for title, program in rows.items() if program.error}
     check(not early, f"programs failed before the event: {early}")

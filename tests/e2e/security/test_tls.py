@@ -160,7 +160,7 @@ def test_a_mount_works_again_after_it_was_refused(env):
             cluster.start(1)
             cluster.wait_ready()
             if secret:
-                equal(errno_of((mount / "key").write_bytes, b"2"), "ETIMEDOUT", "a write while the node refuses the mount")
+                equal(errno_of((mount / "key").write_bytes, b"2"), "EACCES", "a write while the node refuses the mount")
                 said = (mount / ".raft" / "last_error").read_text()
                 check("accepts only TLS connections" in said, f".raft/last_error: {said}")
         wait_for(lambda: errno_of((mount / "key").write_bytes, b"3") == "ok", 10, "the mount to work again")
