@@ -9,6 +9,7 @@
 struct available;
 struct linux_mount;
 struct notify;
+struct probe;
 
 /* What the mount has agreed on with the kernel's FUSE; see fuse_protocol.h. */
 struct fuse_protocol {
@@ -83,6 +84,8 @@ struct linux_mount {
 	uv_close_cb pages_closed;
 	struct submounts submounts;
 	struct crash_journal journal;
+	uv_timer_t status_timer;     /* see status_name.h */
+	struct probe *status_probe;  /* NULL: none is running */
 	struct available *available; /* NULL without -o read=available */
 	struct notify *notify;       /* NULL without -o notify */
 

@@ -25,6 +25,7 @@
 #include "mountpoint.h"
 #include "notify/notify.h"
 #include "shell.h"
+#include "status_name.h"
 #include "proc/submounts.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
@@ -110,6 +111,7 @@ static void close_mount(struct linux_mount *m)
 	mount_close(&m->core);
 	device_close(m, on_handle_closed);
 	shell_close(m, on_handle_closed);
+	status_name_close(m, on_handle_closed);
 	uv_close((uv_handle_t *)&m->stop_timer, on_handle_closed);
 }
 
@@ -239,6 +241,7 @@ static int create_session(struct linux_mount *m, const struct kernel_mount *kern
 	fuse_set_log_func(on_libfuse_log);
 	libfuse_message[0] = '\0';
 	ops.init = protocol_on_init;
+	status_name_wrap_operations(&ops);
 	if (kernel->options->notify)
 		notify_wrap_operations(&ops);
 	m->session = fuse_session_new(&args, &ops, sizeof(ops), m);
@@ -286,8 +289,9 @@ static void begin_core(struct linux_mount *m)
 {
 	(void)uv_timer_init(m->loop, &m->stop_timer);
 	m->stop_timer.data = m->unmount_work.data = m;
-	m->n_handles = 1 + SHELL_HANDLES + DEVICE_HANDLES;
+	m->n_handles = 1 + SHELL_HANDLES + DEVICE_HANDLES + STATUS_NAME_HANDLES;
 	shell_open(m);
+	status_name_open(m);
 	mount_begin(&m->core);
 }
 
@@ -385,6 +389,7 @@ void mount_serve(struct mount *core)
 		mount_update_available(core);
 	resume_requests(core, m->session, m->saved_requests);
 	m->saved_requests = (struct reader){0};
+	status_name_refresh(m);
 }
 
 /* ---- saving ---- */

@@ -10,6 +10,7 @@
  *   mount.c            mounts and unmounts
  *   saved_mount.c      describes the mount for the next process; memory_file.c carries that
  *   shell.c            gives the core its clocks and timers, and passes on its questions
+ *   status_name.c      keeps the name .raft/status in the kernel's cache, with probe.c
  *   read_only.c        refuses changes where the kernel's flag ro is not enough
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
@@ -23,8 +24,8 @@
  *   linux_mount.h      the state of the shell
  *
  * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the mount
- * options), option_changes.c, mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c,
- * probe.c and embedded.c.
+ * options), option_changes.c, mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c and
+ * embedded.c.
  *
  * The core has folders by topic. Each uses only those after it:
  *

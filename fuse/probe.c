@@ -39,16 +39,27 @@ static void on_answer(uv_poll_t *poll, int status, int events)
 	p->done(p->ctx, code >= 0 && code <= 128 ? -code : -EIO);
 }
 
+/* Runs in the child. Returns an errno. The lookup may fail, because the top directory can be closed to this user. */
+static int examine_mount(const char *mountpoint, const char *status_path)
+{
+	if (stat(mountpoint, &(struct stat){0}) != 0)
+		return errno;
+	(void)stat(status_path, &(struct stat){0});
+	return 0;
+}
+
 struct probe *probe_start(uv_loop_t *loop, const char *mountpoint,
                           void (*done)(void *ctx, int result), void *ctx, struct rfs_err *err)
 {
 	struct probe *p;
 	int answer = -1;
+	char *status_path = mem_printf("%s/.raft/status", mountpoint);
 	pid_t child = subprocess_fork_helper(&answer);
 
 	/* If the child kept /dev/fuse open, the mount would hang after a crash instead of failing. */
 	if (child == 0)
-		_exit(stat(mountpoint, &(struct stat){0}) == 0 ? 0 : errno);
+		_exit(examine_mount(mountpoint, status_path));
+	free(status_path);
 	if (child < 0) {
 		(void)rfs_err_set(err, child, "cannot start a process that checks the mount: %s",
 		                  strerror(-child));

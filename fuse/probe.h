@@ -1,4 +1,5 @@
-/* Checks that the mount answers, with one stat(2) of the mountpoint.
+/* Checks that the mount answers, with a stat(2) of the mountpoint. That needs no quorum. The probe also looks up
+ * .raft/status, so that the kernel caches that name (status_name.h).
  *
  * A child process calls stat(2), not a thread. After raftfs has read the kernel's request, only the
  * reply or closing /dev/fuse ends the call, and not even SIGKILL does. If raftfs were killed then,

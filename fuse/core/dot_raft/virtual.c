@@ -20,6 +20,8 @@
 #include "../../../src/base/minmax.h"
 
 #define EVENTS_SHOWN 1000u /* in .raft/events */
+/* The names .raft and .raft/status never change, so the kernel need not check them again. */
+#define FIXED_NAME_S (365.0 * 24 * 3600)
 
 enum virtual_file {
 	VIRTUAL_STATUS,
@@ -30,6 +32,8 @@ enum virtual_file {
 	VIRTUAL_EVENTS,
 	VIRTUAL_FILES
 };
+
+static_assert(VIRTUAL_STATUS_INO == (VIRTUAL_BIT | (VIRTUAL_STATUS + 1)));
 
 static const char *const file_names[VIRTUAL_FILES] = {"status",  "leader",     "members",
                                                       "version", "last_error", "events"};
@@ -84,6 +88,8 @@ void virtual_reply_entry(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
 	struct fuse_entry_param e = {.ino = ino};
 
 	rfs_check(virtual_is(ino));
+	if (ino == VIRTUAL_DIR || ino == VIRTUAL_STATUS_INO)
+		e.entry_timeout = FIXED_NAME_S;
 	fill_stat(m, &e.attr, ino);
 	(void)send_reply_entry(req, &e);
 }

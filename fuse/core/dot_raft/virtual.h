@@ -24,6 +24,7 @@
 #define VIRTUAL_NAME     ".raft"
 
 #define VIRTUAL_DIR VIRTUAL_BIT
+#define VIRTUAL_STATUS_INO (VIRTUAL_BIT | 1)
 /* .raft/history. The number of a symbolic link in it is PAST_DIR | its point. */
 #define PAST_DIR (VIRTUAL_BIT | PAST_BIT)
 
