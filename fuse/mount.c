@@ -15,6 +15,7 @@
 #include "core/caches/kernel_cache.h"
 #include "core/requests/request.h"
 #include "core/requests/reroute.h"
+#include "core/requests/top_directory.h"
 #include "core/handover/messages.h"
 #include "core/handover/resume.h"
 #include "core/handover/saved_core.h"
@@ -194,7 +195,16 @@ void mount_update_available(struct mount *m)
 	m->stale_since_s = state.stale_since_s;
 	/* Until the inode of subdir= is known, requests wait, with FS_ROOT_INO as a placeholder. */
 	m->view.root = state.root != 0 ? state.root : FS_ROOT_INO;
+	if (state.lacks_subdir)
+		m->top.state = TOP_UNKNOWN;
 	requests_reroute(m);
+}
+
+/* ---- at= ---- */
+
+void mount_set_point(struct mount *m, uint64_t at)
+{
+	top_directory_set_point(m, at != 0 ? at : MOUNT_AT_MISSING);
 }
 
 /* ---- starting ---- */
@@ -203,13 +213,14 @@ static struct linux_mount *mount_new(uv_loop_t *loop, struct client *c,
                                      const struct mount_settings *s)
 {
 	struct linux_mount *m = mem_zalloc(sizeof(*m));
+	const bool lacks_point = s->options->at != NULL && s->at == 0;
 	const struct mount_setup setup = {.shell = &linux_shell,
 	                                  .client = c,
 	                                  .options = s->options,
 	                                  .mountpoint = s->mountpoint,
 	                                  .cluster = s->cluster,
 	                                  .root = s->root,
-	                                  .at = s->at,
+	                                  .at = lacks_point ? MOUNT_AT_UNKNOWN : s->at,
 	                                  .id = clock_random_u64(),
 	                                  .pid = getpid(),
 	                                  .uid = geteuid(),
@@ -413,13 +424,14 @@ static void begin_saving(const struct linux_mount *m, struct buf *state)
 	                        .init_len = m->protocol.init_len,
 	                        .mount_id = m->mount_id,
 	                        .root = m->core.view.root,
-	                        .at = m->core.at,
+	                        .at = m->core.at < MOUNT_AT_MISSING ? m->core.at : 0,
 	                        .idmap = m->protocol.idmap,
 	                        .is_remounted = is_remounted(m),
 	                        .stale = m->core.stale,
 	                        .stale_since_s = m->core.stale_since_s};
 
-	if (m->available != NULL && !available_state(m->available).is_root_confirmed)
+	if (m->core.top.state == TOP_UNKNOWN ||
+	    (m->available != NULL && !available_state(m->available).is_root_confirmed))
 		s.root = 0;
 	saved_mount_begin(state, &s, m->core.options, m->core.cluster);
 }

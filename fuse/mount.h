@@ -119,9 +119,9 @@ struct mount_settings {
 	const struct mount_options *options;
 	const char *mountpoint; /* absolute */
 	const char *cluster;    /* the cluster's name */
-	/* inode of the mounted directory: FS_ROOT_INO, or that of subdir= */
+	/* inode of the mounted directory: FS_ROOT_INO, or that of subdir= if it is known */
 	uint64_t root;
-	uint64_t at;                 /* the point of -o at=; 0: none */
+	uint64_t at;                 /* the point of -o at=; 0: none, or not known yet */
 	struct available *available; /* for -o read=available; otherwise NULL */
 	/* Called when somebody has unmounted or aborted the mount. mount_stop() must follow. */
 	void (*on_ended)(void *ctx);
@@ -134,6 +134,9 @@ int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
 
 /* Call this when the result of available_state() has changed. */
 void mount_update_available(struct mount *m);
+
+/* For a mount that has started before the point of -o at= was known. `at` is 0 if there is no such point. */
+void mount_set_point(struct mount *m, uint64_t at);
 
 /* Unmount. Unanswered requests have 2 seconds to end. Calls `stopped` after `m` was freed. */
 void mount_stop(struct mount *m, void (*stopped)(void *ctx), void *ctx);

@@ -24,7 +24,7 @@ struct saved_mount {
 	/* The inode of the mounted directory. It is 0 if -o subdir= is given and no quorum has confirmed that inode
 	 * yet. */
 	uint64_t root;
-	uint64_t at;
+	uint64_t at; /* the point of -o at=; 0: none, or not found yet */
 	bool idmap; /* the kernel allows idmapped mounts */
 	/* `mount -o remount` has switched between ro and rw, so the next process may have either option. */
 	bool is_remounted;

@@ -79,8 +79,16 @@ static void on_subdir_found(void *ctx, const struct fs_result *res)
 void available_set_root(struct available *a, uint64_t ino)
 {
 	a->state.root = ino;
+	a->state.lacks_subdir = false;
 	if (a->saver != NULL && ino != 0)
 		saver_follow(a->saver, ino);
+	a->settings.on_change(a->settings.ctx);
+}
+
+void available_note_lack_of_subdir(struct available *a)
+{
+	a->state.root = 0;
+	a->state.lacks_subdir = true;
 	a->settings.on_change(a->settings.ctx);
 }
 
@@ -210,7 +218,7 @@ static bool reads_history(const struct fs_op *op)
 enum available_route available_choose_route(const struct available *a, const struct fs_op *op)
 {
 	if (!a->state.stale)
-		return a->state.root != 0 ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
+		return a->state.root != 0 || a->state.lacks_subdir ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
 	if (fs_op_is_write(op->kind) || fs_op_has(op->kind, FS_NEVER_STALE) || reads_history(op))
 		return AVAILABLE_REFUSE;
 	if (a->state.root != 0)

@@ -62,6 +62,9 @@ void available_delete_copy(struct available *a);
  * subdir=, that waits for available_set_root(). */
 void available_go_back(struct available *a);
 void available_set_root(struct available *a, uint64_t ino); /* see available_state.root */
+/* After on_bad_subdir, a mount that stays must call this. The core then resolves subdir= for each request, until it
+ * calls available_set_root(). */
+void available_note_lack_of_subdir(struct available *a);
 
 struct available_state {
 	bool stale;
@@ -70,6 +73,7 @@ struct available_state {
 	 * without a quorum gets it from the source, and the first quorum may correct it. */
 	uint64_t root;
 	bool is_root_confirmed; /* by a quorum */
+	bool lacks_subdir;      /* see available_note_lack_of_subdir() */
 	bool has_copy;          /* if not, the source is the local node */
 	bool has_saved_files;
 };

@@ -1,4 +1,7 @@
-/* Finds the directory to mount, mounts it, and checks that the mount responds. */
+/* Finds the directory to mount, mounts it, and checks that the mount responds.
+ *
+ * A raftfs that a user has typed asks the cluster first, so that it can fail without having mounted anything. In the
+ * cases of mounts_without_quorum(), raftfs mounts first, and then waits for a limited time before it reports success. */
 #include "first_mount.h"
 
 #include <errno.h>
@@ -8,18 +11,23 @@
 #include "../../src/base/shell_line.h"
 #include "own_cluster.h"
 #include "predecessor.h"
+#include "service.h"
 #include "../available/available.h"
 #include "../core/dot_raft/past_choice.h"
 #include "../daemon.h"
 #include "../probe.h"
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
+#include "../../src/base/minmax.h"
 #include "../../src/base/text.h"
 #include "../../src/model/etcd.h"
 
 /* At startup, raftfs waits at most this long to learn what the access rules allow this host to do. */
 #define RIGHTS_QUERY_MS 1000u
 #define WAIT_NOTICE_MS  1000u
+/* The longest wait for a quorum after mounting. It must stay below TimeoutStartSec= of raftfs@.service. */
+#define QUORUM_WAIT_MS  20000u
+#define QUORUM_CHECK_MS 20u
 
 /* If no node can be reached, print why raftfs is waiting. raftfs keeps waiting, because the nodes may be starting. */
 static void on_wait_notice(uv_timer_t *timer)
@@ -79,7 +87,7 @@ static void report_no_quorum(const struct program *p)
 		                   .text);
 }
 
-/* Report that every reachable node rejects this host, and stop raftfs. Waiting would not help. */
+/* Report that every reachable node rejects this host. Waiting would not help. */
 static void report_refusal(struct program *p)
 {
 	struct client_info info;
@@ -87,27 +95,22 @@ static void report_refusal(struct program *p)
 	client_get_info(p->client, &info);
 	text_print(stderr,
 	           "raftfs: cluster %s rejected this program, or this program rejected the "
-	           "cluster: %s; nothing is mounted\n",
-	           p->config.name, info.last_error);
-	program_stop(p, EXIT_REFUSED);
+	           "cluster: %s; %s\n",
+	           p->config.name, info.last_error,
+	           program_is_unattended(p) ? "the mount stays, and works once that is corrected"
+	                                    : "nothing is mounted");
+	program_fail_start(p, EXIT_REFUSED);
 }
 
-static void on_probe(void *ctx, int result);
 static void on_root_found(void *ctx, const struct fs_result *res);
 static void start_root_lookup(struct program *p);
 
-static void start_probe(struct program *p)
-{
-	struct rfs_err err = {0};
-
-	p->probe = probe_start(&p->loop, p->mountpoint, on_probe, p, &err);
-	if (p->probe == NULL)
-		program_stop(p, print_error(&err, EXIT_MOUNT));
-}
-
+/* After mounting, on_quorum_check() limits the wait. */
 static void send_request(struct program *p, struct fs_op op, client_cb cb)
 {
-	p->request = client_submit(p->client, &op, p->options.timeout_ms, cb, p);
+	const uint64_t timeout_ms = p->mount != NULL ? UINT64_MAX : p->options.timeout_ms;
+
+	p->request = client_submit(p->client, &op, timeout_ms, cb, p);
 }
 
 /* ---- finding the past state that -o at= names ---- */
@@ -115,6 +118,8 @@ static void send_request(struct program *p, struct fs_op op, client_cb cb)
 static void use_point(struct program *p, uint64_t index)
 {
 	p->at = index;
+	if (p->mount != NULL)
+		mount_set_point(p->mount, index);
 	start_root_lookup(p);
 }
 
@@ -122,12 +127,14 @@ static void use_point(struct program *p, uint64_t index)
  * itself has failed, as with RFS_ENOQUORUM. That error is handled like a failed lookup of the directory to mount. */
 static void report_no_point(struct program *p, int code, const struct rfs_err *why)
 {
+	if (p->mount != NULL)
+		mount_set_point(p->mount, 0);
 	if (why->msg[0] == '\0') {
 		on_root_found(p, &(struct fs_result){.err = code});
 		return;
 	}
 	text_print(stderr, "raftfs: cannot mount -o at=%s: %s\n", p->options.at, why->msg);
-	program_stop(p, EXIT_MOUNT);
+	program_fail_start(p, EXIT_MOUNT);
 }
 
 static void on_history_status(void *ctx, const struct fs_result *res)
@@ -199,9 +206,7 @@ static void on_point_result(void *ctx, const struct fs_result *res)
 
 /* ---- the mount ---- */
 
-/* Find the directory to mount: the cluster's root, or the directory of -o subdir=. This happens before mounting,
- * because a mount whose cluster does not respond blocks every process that uses it. At boot it would also delay local
- * file systems, because systemd does not know yet that the mount needs a network. */
+/* Find the directory to mount: the cluster's root, or the directory of -o subdir=. */
 static void start_root_lookup(struct program *p)
 {
 	const char *key = p->options.subdir != NULL ? p->options.subdir : "";
@@ -209,39 +214,11 @@ static void start_root_lookup(struct program *p)
 
 	if (p->options.at != NULL && p->at == 0)
 		send_request(p, when_find_op(&p->when), on_point_result);
+	else if (p->mount != NULL && p->options.subdir == NULL && p->at == 0)
+		/* A new cluster with an absent node delays a RESOLVE for a second, but not this. */
+		send_request(p, (struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, on_root_found);
 	else
 		send_request(p, op, on_root_found);
-}
-
-/* Handle a request that timed out during startup. raftfs exits, unless it runs a node itself. In that case, raftfs
- * reports the problem once and keeps trying: nodes that start later may need this node for a quorum, or this node may
- * be waiting for disk space. */
-static void handle_no_quorum(struct program *p)
-{
-	if (!p->waits_for_quorum)
-		report_no_quorum(p);
-	if (!p->runs_node) {
-		program_stop(p, EXIT_NO_QUORUM);
-		return;
-	}
-	if (!p->waits_for_quorum && !daemon_detach(EXIT_NO_QUORUM, p->options.logfile))
-		program_stop(p, EXIT_MOUNT);
-	else if (p->mount == NULL)
-		start_root_lookup(p);
-	else
-		start_probe(p);
-	p->waits_for_quorum = true;
-}
-
-/* Whether the nodes rejected this host after it had mounted. That can happen with -o read=available, because raftfs
- * then mounts without waiting for a reply. */
-static bool is_refused_after_mounting(const struct program *p)
-{
-	struct client_info info;
-
-	client_get_info(p->client, &info);
-	return p->available != NULL && p->options.id == 0 && info.refused != 0 &&
-	       !(info.finds_only_strangers && available_state(p->available).has_saved_files);
 }
 
 /* Fail the startup if the certificate may not read the directory of -o subdir=. Without that option, even a host with
@@ -282,6 +259,82 @@ static void check_rights_at_start(struct program *p)
 	rights_query_start(&p->rights_query);
 }
 
+/* ---- waiting for a quorum after mounting ---- */
+
+static uint64_t quorum_wait_ms(const struct program *p)
+{
+	if (service_runs_this_process() || p->available != NULL)
+		return QUORUM_WAIT_MS;
+	if (program_is_unattended(p))
+		return min_u64(p->options.timeout_ms, QUORUM_WAIT_MS);
+	return p->options.timeout_ms;
+}
+
+/* A node in this process may be the one that an administrator still has to admit. And a saved copy may be all that is
+ * left of a cluster whose addresses belong to other nodes now. */
+static bool is_refused(const struct program *p, const struct client_info *info)
+{
+	if (info->refused == 0 || p->runs_node)
+		return false;
+	return p->available == NULL || !info->finds_only_strangers ||
+	       !available_state(p->available).has_saved_files;
+}
+
+/* A node in this process keeps running: nodes that start later may need it for a quorum, or it may be waiting for disk
+ * space. */
+static void continue_without_quorum(struct program *p)
+{
+	if (p->available != NULL) {
+		program_become_ready(p);
+	} else if (program_is_unattended(p)) {
+		log_warn("no quorum of cluster %s responded within %g s; calls in %s wait for one",
+		         p->config.name, (double)quorum_wait_ms(p) / 1000.0, p->mountpoint);
+		program_become_ready(p);
+	} else {
+		report_no_quorum(p);
+		p->waits_for_quorum = true;
+		if (!daemon_detach(EXIT_NO_QUORUM, p->options.logfile))
+			program_stop(p, EXIT_MOUNT);
+	}
+}
+
+static void on_quorum_check(uv_timer_t *timer)
+{
+	struct program *p = timer->data;
+	struct client_info info;
+	bool is_stale;
+
+	if (p->ending || p->request == NULL || p->has_announced || p->waits_for_quorum) {
+		(void)uv_timer_stop(timer);
+		return;
+	}
+	client_get_info(p->client, &info);
+	is_stale = p->available != NULL && available_state(p->available).stale;
+	if (is_refused(p, &info))
+		report_refusal(p);
+	else if (is_stale || clock_mono_ms() - p->mounted_ms >= quorum_wait_ms(p))
+		continue_without_quorum(p);
+}
+
+static void await_quorum(struct program *p)
+{
+	/* From now on, a restart or a crash of the service keeps the mount. */
+	if (service_runs_this_process())
+		program_begin_serving(p);
+	start_root_lookup(p);
+	(void)uv_timer_init(&p->loop, &p->quorum_check);
+	p->quorum_check.data = p;
+	uv_unref((uv_handle_t *)&p->quorum_check);
+	(void)uv_timer_start(&p->quorum_check, on_quorum_check, QUORUM_CHECK_MS, QUORUM_CHECK_MS);
+}
+
+/* ---- mounting ---- */
+
+static bool mounts_without_quorum(const struct program *p)
+{
+	return program_is_unattended(p) || p->available != NULL || p->runs_node;
+}
+
 static void on_probe(void *ctx, int result)
 {
 	struct program *p = ctx;
@@ -289,17 +342,13 @@ static void on_probe(void *ctx, int result)
 	p->probe = NULL;
 	if (program_stop_if_revoked(p))
 		return;
-	if (is_refused_after_mounting(p)) {
-		report_refusal(p);
-	} else if (result == -ETIMEDOUT && p->available != NULL) {
-		/* The mount will respond as soon as it has switched to stale reads, so check again. */
-		start_probe(p);
-	} else if (result == -ETIMEDOUT) {
-		handle_no_quorum(p);
-	} else if (result != 0) {
+	/* The core has given these two errors, so the mount responds. */
+	if (result != 0 && result != -ETIMEDOUT && result != -EACCES) {
 		text_print(stderr, "raftfs: the mount at %s does not respond: %s\n", p->mountpoint,
 		           rfs_strerror(result));
 		program_stop(p, EXIT_MOUNT);
+	} else if (mounts_without_quorum(p)) {
+		await_quorum(p);
 	} else {
 		check_rights_at_start(p);
 	}
@@ -320,7 +369,10 @@ static void start_mount(struct program *p)
 	}
 	mountpoint_is_mounted();
 	predecessor_listen(p);
-	start_probe(p);
+	p->mounted_ms = clock_mono_ms();
+	p->probe = probe_start(&p->loop, p->mountpoint, on_probe, p, &err);
+	if (p->probe == NULL)
+		program_stop(p, print_error(&err, EXIT_MOUNT));
 }
 
 /* raftfs does not create the directory of subdir=, because that would hide a misspelt name. */
@@ -330,30 +382,40 @@ static void on_root_found(void *ctx, const struct fs_result *res)
 
 	p->request = NULL;
 	if (res->err == RFS_ENOQUORUM) {
-		handle_no_quorum(p);
+		report_no_quorum(p);
+		program_stop(p, EXIT_NO_QUORUM);
 	} else if (res->err == RFS_EIDENTITY || res->err == RFS_EVERSION) {
 		report_refusal(p);
 	} else if (res->err != 0 || !res->has_attr || !S_ISDIR(res->attr.mode)) {
 		program_report_bad_root(p, res);
-	} else {
+	} else if (p->mount == NULL) {
 		p->root = res->attr.ino;
 		start_mount(p);
+	} else if (!p->has_announced) {
+		check_rights_at_start(p);
 	}
 }
 
-void first_mount_start(struct program *p)
+static void parse_point(struct program *p)
 {
 	/* This cannot fail, because options_parse() has checked the text. */
 	if (p->options.at != NULL)
 		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(), &p->when);
-	if (!p->runs_node)
-		start_wait_notice(p);
-	/* Mount without waiting for a quorum in two cases:
-	 *   - -o read=available is given.
-	 *   - This process runs a node, and there is no -o subdir= or -o at= to look up first. */
-	if (p->available != NULL ||
-	    (p->node != NULL && p->options.subdir == NULL && p->options.at == NULL))
+}
+
+void first_mount_find_point(struct program *p)
+{
+	parse_point(p);
+	start_root_lookup(p);
+}
+
+void first_mount_start(struct program *p)
+{
+	parse_point(p);
+	if (mounts_without_quorum(p)) {
 		start_mount(p);
-	else
-		start_root_lookup(p);
+		return;
+	}
+	start_wait_notice(p);
+	start_root_lookup(p);
 }

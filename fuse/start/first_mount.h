@@ -7,5 +7,7 @@
 /* Start mounting the directory. The client must be running. This is asynchronous, and finishes with a call of
  * program_become_ready() or program_stop(). */
 void first_mount_start(struct program *p);
+/* Find the point of -o at= for an inherited mount whose previous process has not found it. */
+void first_mount_find_point(struct program *p);
 
 #endif

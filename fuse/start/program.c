@@ -204,12 +204,20 @@ static void on_went_back(void *ctx, uint64_t index)
 	"To use the cluster again, this host needs a new certificate: run 'raftctl doctor' for "   \
 	"the steps"
 
+static bool is_revoked(const struct program *p)
+{
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	return info.is_revoked;
+}
+
 bool program_stop_if_revoked(struct program *p)
 {
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	if (!info.is_revoked)
+	if (!info.is_revoked || program_is_unattended(p))
 		return false;
 	text_print(stderr, "raftfs: %s; nothing is mounted. " REVOKED_ADVICE "\n", info.last_error);
 	if (p->available != NULL)
@@ -224,7 +232,7 @@ static void on_revocation(void *ctx)
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	if (info.is_revoked && !p->ready) {
+	if (info.is_revoked && !p->ready && !program_is_unattended(p)) {
 		if (!p->ending)
 			(void)program_stop_if_revoked(p);
 		return;
@@ -282,6 +290,23 @@ int program_adapt_options(struct program *p, const struct saved_mount *saved, st
 	return 0;
 }
 
+/* An inherited mount stays, because programs are using it. */
+static bool stays_mounted(const struct program *p)
+{
+	return program_is_unattended(p) || p->inherited != NULL;
+}
+
+/* Until mount(8) has returned, it can report a mistake in its options to the user. */
+void program_fail_start(struct program *p, int status)
+{
+	const bool fails_mount_8 = !service_runs_this_process() && status == EXIT_MOUNT;
+
+	if (!stays_mounted(p) || (fails_mount_8 && !p->has_announced))
+		program_stop(p, status);
+	else
+		program_become_ready(p);
+}
+
 void program_report_closed_subdir(struct program *p)
 {
 	char name[CERT_URI_MAX];
@@ -298,15 +323,17 @@ void program_report_closed_subdir(struct program *p)
 	                   .text);
 	if (p->available != NULL)
 		available_delete_copy(p->available);
-	program_stop(p, EXIT_REFUSED);
+	program_fail_start(p, EXIT_REFUSED);
 }
 
-void program_report_bad_root(void *ctx, const struct fs_result *res)
+void program_report_bad_root(struct program *p, const struct fs_result *res)
 {
-	struct program *p = ctx;
-
 	if (program_stop_if_revoked(p))
 		return;
+	if (is_revoked(p)) { /* on_revocation() has logged that */
+		program_fail_start(p, EXIT_REFUSED);
+		return;
+	}
 	if (res->err == -EACCES && p->options.subdir != NULL && rights_can_limit(p->client)) {
 		program_report_closed_subdir(p);
 		return;
@@ -316,7 +343,7 @@ void program_report_bad_root(void *ctx, const struct fs_result *res)
 	           p->options.subdir != NULL ? p->options.subdir : "",
 	           res->err != 0 ? rfs_strerror(res->err) : "not a directory", p->config.name,
 	           p->at != 0 ? " at " : "", p->at != 0 ? p->options.at : "");
-	program_stop(p, EXIT_MOUNT);
+	program_fail_start(p, EXIT_MOUNT);
 }
 
 static int convert_node_error(int rc)
@@ -423,6 +450,20 @@ static void on_available_change(void *ctx)
 	report_mount(p);
 }
 
+/* If the mount stays, first_mount.c or the core logs the reason. */
+static void on_bad_subdir(void *ctx, const struct fs_result *res)
+{
+	struct program *p = ctx;
+
+	if (!stays_mounted(p)) {
+		program_report_bad_root(p, res);
+		return;
+	}
+	if (res->err == -EACCES)
+		available_delete_copy(p->available);
+	available_note_lack_of_subdir(p->available);
+}
+
 static int start_available(struct program *p, const struct client_opts *client_opts)
 {
 	const struct available_settings settings = {
@@ -434,7 +475,7 @@ static int start_available(struct program *p, const struct client_opts *client_o
 	        .is_inherited = p->inherited != NULL,
 	        .root = p->inherited != NULL ? p->inherited->root : 0,
 	        .on_change = on_available_change,
-	        .on_bad_subdir = program_report_bad_root,
+	        .on_bad_subdir = on_bad_subdir,
 	        .ctx = p,
 	};
 	struct rfs_err err = {0};
@@ -474,7 +515,12 @@ int program_start_client(struct program *p)
 	(void)snprintf(opts.cluster, sizeof(opts.cluster), "%s", p->config.name);
 	p->client = client_new(&p->loop, &opts);
 	client_await_session(p->client, p->inherited != NULL);
-	return p->options.read == READ_AVAILABLE ? start_available(p, &opts) : 0;
+	if (p->options.read == READ_AVAILABLE && start_available(p, &opts) != 0)
+		return EXIT_MOUNT;
+	/* The client may have found the revocation on disk. */
+	if (program_is_unattended(p) && is_revoked(p))
+		on_revocation(p);
+	return 0;
 }
 
 struct mount_settings program_mount_settings(struct program *p)
@@ -502,12 +548,22 @@ int program_adopt_mount(struct program *p, int device, const struct saved_mount 
 	return mount_adopt(&p->mount, &p->loop, p->client, &settings, device, saved, err);
 }
 
-void program_become_ready(struct program *p)
+void program_begin_serving(struct program *p)
 {
+	if (p->ready)
+		return;
 	p->ready = true;
 	report_mount(p);
-	service_become_ready(&(struct guardian_owner){&p->loop, p->mountpoint, &p->args}, p->mount,
-	                     p->inherited != NULL);
+	service_begin_serving(&(struct guardian_owner){&p->loop, p->mountpoint, &p->args}, p->mount);
+}
+
+void program_become_ready(struct program *p)
+{
+	if (p->has_announced)
+		return;
+	p->has_announced = true;
+	program_begin_serving(p);
+	service_announce(p->inherited != NULL);
 	log_set_level(p->options.level);
 	/* daemon_detach() fails if the user has interrupted the command that started raftfs. A new mount is then
 	 * unmounted. An inherited mount stays, because programs are using it. */

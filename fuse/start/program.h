@@ -63,13 +63,16 @@ struct program {
 	struct client *client;
 	struct available *available; /* NULL without -o read=available */
 	struct mount *mount;
-	/* Before mounting, raftfs asks the cluster for `root` and `at` below. This is the running request, or NULL. */
+	/* At the start, raftfs asks the cluster for `root` and `at` below. This is the running request, or NULL. */
 	struct client_req *request;
 	uv_timer_t wait_notice; /* prints a notice if no node responds to `request` */
 	uint64_t root;          /* the inode to mount */
 	/* The history point that -o at= names. It is 0 without that option, and until the point is found. */
 	uint64_t at;
-	bool ready; /* the start has succeeded, and the mount is in service */
+	uint64_t mounted_ms;
+	uv_timer_t quorum_check; /* limits the wait for `request` after mounting */
+	bool ready;              /* the mount is in service */
+	bool has_announced;      /* program_become_ready() was called */
 	bool ending;
 	bool waits_for_quorum; /* raftfs has gone to the background without a quorum */
 	int status;            /* exit code */
@@ -110,7 +113,10 @@ struct mount_settings program_mount_settings(struct program *p);
  * call successor_serve(). */
 int program_adopt_mount(struct program *p, int device, const struct saved_mount *saved,
                         struct rfs_err *err);
-/* Notify the waiting parent process and the service manager that the mount works. */
+/* Put the mount in service, so that it outlasts a restart or a crash. Further calls do nothing. */
+void program_begin_serving(struct program *p);
+/* Do that, and notify the waiting parent process and the service manager that the mount works. Further calls do
+ * nothing. */
 void program_become_ready(struct program *p);
 
 /* Load the certificate with which the mount connects to the nodes. Unlike the other functions, this one prints nothing,
@@ -130,14 +136,17 @@ void program_stop_on_signals(struct program *p);
  * returns. It is not called if program_stop() is called first. */
 void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx);
 
-/* The next three functions print why raftfs cannot mount, and call program_stop(). */
+/* Handle a directory that cannot be used, or a refusal by the cluster. A raftfs that a user has typed stops with
+ * `status`. An unattended one stays mounted, so that calls fail instead of finding an empty directory. */
+void program_fail_start(struct program *p, int status);
 
-/* If the host's certificate is revoked, report that and return true. Otherwise do nothing, and return false. */
+/* If the host's certificate is revoked, and raftfs is not unattended, report that, stop, and return true. */
 bool program_stop_if_revoked(struct program *p);
-/* Report that this host may read nothing in the directory of -o subdir=. */
+/* The next two functions call program_fail_start(). This one reports that the host may read nothing in the directory
+ * of -o subdir=. */
 void program_report_closed_subdir(struct program *p);
-/* Report that the path to mount cannot be looked up, or is not a directory. `ctx` is the struct program. */
-void program_report_bad_root(void *ctx, const struct fs_result *res);
+/* Report that the path to mount cannot be looked up, or is not a directory. */
+void program_report_bad_root(struct program *p, const struct fs_result *res);
 /* If an ordinary user mounts their own cluster, show the root directory as owned by that user, so that they can write
  * to it. The cluster is recognized by the data directories of its nodes (own_cluster.h), so call this again once the
  * nodes have started. */

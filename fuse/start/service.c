@@ -163,14 +163,17 @@ bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
 
 /* ---- serving ---- */
 
-void service_become_ready(const struct guardian_owner *owner, const struct mount *m,
-                          bool is_continued)
+void service_begin_serving(const struct guardian_owner *owner, const struct mount *m)
 {
 	self = *owner;
 	served = m;
 	covered_id = mountpoint_covered_id(self.mountpoint);
 	if (service_can_store())
 		service_store_for_crash();
+}
+
+void service_announce(bool is_continued)
+{
 	/* The unit raftfs@.service reads this status text. */
 	if (guardian_is_wanted())
 		service_manager_notify(is_continued ? "STATUS=continued mount"

@@ -44,11 +44,12 @@ void service_discard(void);
 bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS]);
 void service_close_taken(const int fds[SERVICE_FDS]);
 
-/* Call this once the mount works, and before service_store() or service_store_for_crash(). It stores the mount's
- * descriptors in case of a crash. It also notifies the service manager that raftfs is ready, and starts the heartbeats
- * for the manager's watchdog. `is_continued` says that this process has inherited the mount from an earlier one. */
-void service_become_ready(const struct guardian_owner *owner, const struct mount *m,
-                          bool is_continued);
+/* Call this once the mount responds, and before service_store() or service_store_for_crash(). It stores the mount's
+ * descriptors in case of a crash. */
+void service_begin_serving(const struct guardian_owner *owner, const struct mount *m);
+/* Then notify the service manager that raftfs is ready, and start the heartbeats for the manager's watchdog.
+ * `is_continued` says that this process has inherited the mount from an earlier one. */
+void service_announce(bool is_continued);
 /* Whether the mount may be handed over to process `pid`. If a service manager runs raftfs, `pid` must belong to the
  * same service, so that the manager can supervise it. */
 bool service_includes(pid_t pid);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "first_mount.h"
 #include "predecessor.h"
 #include "handover_socket.h"
 #include "guardian.h"
@@ -238,9 +239,6 @@ int successor_check_options(struct program *p)
 
 	if (p->is_embedded != (p->successor->offer.cluster_file[0] == '\0'))
 		return refuse(p, "only one of the two processes has a cluster file");
-	if (p->inherited->root == 0 && p->options.read != READ_AVAILABLE)
-		return refuse(p, "the mount still needs a quorum to find subdir=, so it must keep "
-		                 "read=available");
 	if (program_adapt_options(p, p->inherited, &err) != 0 || check_certificate(p, &err) != 0) {
 		(void)refuse(p, err.msg);
 		/* With --check, this exit code tells `raftctl upgrade` that it must unmount and mount again. */
@@ -266,6 +264,8 @@ void successor_serve(struct program *p)
 	mount_serve(p->mount);
 	predecessor_listen(p);
 	program_become_ready(p);
+	if (p->options.at != NULL && p->at == 0)
+		first_mount_find_point(p);
 }
 
 /* Ask the old process to prepare the handover. The old process learns this process's id from the connection `channel`.

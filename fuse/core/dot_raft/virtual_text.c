@@ -213,7 +213,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, uid_t rea
 		put_notify_counts(&m->notify_counts, b);
 	if (m->options->subdir != NULL)
 		buf_printf(b, "subdir: %s\n", m->options->subdir);
-	if (m->at != 0)
+	if (m->at != 0 && m->at < MOUNT_AT_MISSING)
 		buf_printf(b, "at: %llu\n", ull(exact_index_of(m->at)));
 	buf_printf(b, "leader: ");
 	virtual_put_leader(s, b);

@@ -155,7 +155,7 @@ static void on_top_acl(void *ctx, const struct fs_result *res)
 /* ENOENT would look like an empty directory. */
 static int explain_bad_top(const struct mount *m, int code)
 {
-	if (m->top.state != TOP_UNKNOWN || (code != -ENOENT && code != -ENOTDIR))
+	if (m->top.state != TOP_UNKNOWN || m->options->subdir == NULL || (code != -ENOENT && code != -ENOTDIR))
 		return code;
 	log_error("cannot use -o subdir=%s: %s; calls fail with EIO until that directory exists",
 	          m->options->subdir, rfs_strerror(code));
@@ -183,6 +183,44 @@ static void on_top_attr(void *ctx, const struct fs_result *res)
 		            on_top_acl);
 	else
 		end_waiters(m, 0);
+	if (mount_reads_available(m))
+		m->shell->available.set_root(m, m->view.root);
+}
+
+static void on_no_point(void *ctx, const struct fs_result *res)
+{
+	struct mount *m = mount_of_session(ctx);
+
+	m->top.query = NULL;
+	end_waiters(m, res->err != 0 ? res->err : -EIO);
+}
+
+static void resolve_top(struct mount *m)
+{
+	const char *subdir = m->options->subdir != NULL ? m->options->subdir : "";
+	const struct fs_op op = {FS_OP_RESOLVE, .path = fs_str_of(subdir)};
+
+	if (m->at == MOUNT_AT_MISSING) /* the answer shows whether the cluster refuses this host */
+		m->top.query = client_submit(m->client, &(struct fs_op){.kind = FS_OP_STATFS},
+		                             UINT64_MAX, on_no_point, m);
+	else if (m->at != MOUNT_AT_UNKNOWN)
+		start_query(m, op, on_top_attr);
+}
+
+void top_directory_set_point(struct mount *m, uint64_t at)
+{
+	struct request *r;
+
+	rfs_check(m->at == MOUNT_AT_UNKNOWN && m->top.query == NULL);
+	m->at = at;
+	DL_FOREACH (m->requests, r) {
+		if (r->args.op.at != MOUNT_AT_UNKNOWN)
+			continue;
+		r->args.op.at = at;
+		if (progress_of(r)->op != NULL)
+			progress_of(r)->op->at = at;
+	}
+	resolve_top(m);
 }
 
 bool top_directory_holds_back(const struct request *r)
@@ -192,8 +230,7 @@ bool top_directory_holds_back(const struct request *r)
 	if (m->top.state == TOP_CURRENT || (m->top.state == TOP_UNCHECKED && permission_of(r) == 0))
 		return false;
 	if (m->top.query == NULL && m->top.state == TOP_UNKNOWN)
-		start_query(m, (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(m->options->subdir)},
-		            on_top_attr);
+		resolve_top(m);
 	else if (m->top.query == NULL)
 		start_query(m, (struct fs_op){FS_OP_GETATTR, .ino = m->view.root}, on_top_attr);
 	return true;
@@ -212,7 +249,7 @@ void top_directory_start(struct mount *m)
 {
 	if (mount_reads_available(m)) /* available/ knows both */
 		return;
-	if (m->options->subdir != NULL && m->view.root == FS_ROOT_INO)
+	if ((m->options->subdir != NULL && m->view.root == FS_ROOT_INO) || m->at == MOUNT_AT_UNKNOWN)
 		m->top.state = TOP_UNKNOWN;
 	m->top.space_query = client_submit(m->client, &(struct fs_op){.kind = FS_OP_STATFS}, UINT64_MAX,
 	                                   on_first_space, m);

@@ -6,7 +6,7 @@
  * With default_permissions, the kernel may then let a user pass a mode that has changed. So requests for the contents
  * of the directory wait until the mount has its current mode, and the mount repeats the check.
  *
- * All requests wait while the inode of subdir= is unknown, because raftfs has mounted without a quorum. */
+ * All requests wait while the inode of subdir= or the point of at= is unknown, because raftfs has mounted without a quorum. */
 #ifndef RFS_FUSE_TOP_DIRECTORY_H
 #define RFS_FUSE_TOP_DIRECTORY_H
 
@@ -15,6 +15,9 @@
 /* Call this when the mount begins to serve. top_directory_stop() cancels what it has asked the cluster. */
 void top_directory_start(struct mount *m);
 void top_directory_stop(struct mount *m);
+
+/* Replace MOUNT_AT_UNKNOWN by the point of -o at=, or by MOUNT_AT_MISSING. */
+void top_directory_set_point(struct mount *m, uint64_t at);
 
 /* Remember the result of a request for the attributes, the access control list, or the free space. */
 void top_directory_note_attr(struct mount *m, const struct fs_attr *attr);

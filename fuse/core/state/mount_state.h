@@ -141,6 +141,10 @@ struct lost_inodes {
 	struct client_req *root_lookup; /* NULL: none is unanswered */
 };
 
+/* Values of mount.at that are not points. Requests wait with the first, and fail with the second. */
+#define MOUNT_AT_UNKNOWN (UINT64_MAX - 1) /* UINT64_MAX is PAST_NOW */
+#define MOUNT_AT_MISSING (UINT64_MAX - 2)
+
 /* What the mount remembers about its top directory; see requests/top_directory.h. */
 struct top_directory {
 	enum top_state {

@@ -56,11 +56,9 @@ def test_a_revoked_host_takes_no_local_writes_and_keeps_its_data(env):
         a.ctl("cert", "revoke", "web")
         web.wait_said("now fail with EACCES")
         web.stop()
-        web.launch().wait_said("was revoked; nothing is mounted")
-        wait_for(lambda: "cannot make" in web.said() or not os.access(web.mount, os.W_OK), 15, "the guard of the mount point")
+        web.start()
         check("Use 'raftctl rejoin'" in web.said(), web.said())
-        if "cannot make" not in web.said():  # the file system has no immutable directories
-            equal(errno_of((web.mount / "file").write_text, "local"), "EPERM", "a write while nothing is mounted")
+        equal(errno_of((web.mount / "file").write_text, "local"), "EACCES", "a write after the restart")
         check("kept the data and the keys" in web.ctl("leave", "--yes"), "leave deletes what doctor says that it keeps")
 
 
