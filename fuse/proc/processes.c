@@ -21,6 +21,7 @@
 #include <unistd.h>
 #include "files.h"
 #include "flocks.h"
+#include "host_shutdown.h"
 #include "threads.h"
 #include "../linux_mount.h"
 #include "../../src/base/log.h"
@@ -404,6 +405,8 @@ static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 	if ((pending & ~(handled | harmless)) != 0)
 		return CALLER_STOPS;
 	if ((pending & (signal_bit(SIGINT) | signal_bit(SIGQUIT))) != 0 && is_in_foreground(tid))
+		return CALLER_STOPS;
+	if ((pending & signal_bit(SIGTERM)) != 0 && host_is_shutting_down())
 		return CALLER_STOPS;
 	return CALLER_CONTINUES;
 }

@@ -9,10 +9,12 @@ ROUNDS sets the number of restarts, kills and freezes (default 100).
 
 import fcntl
 import os
+import time
+import urllib.request
 
 import harness
 from booted_machine import UNIT, booted
-from harness import check, equal, limit
+from harness import check, equal, limit, slow, wait_for
 from releases import LAST_RELEASE
 
 ROUNDS = int(os.environ.get("ROUNDS") or 100)
@@ -49,6 +51,113 @@ def test_restarts_kills_and_freezes_leave_systemd_and_the_mount_answering(env):
         interims = machine.must(f"journalctl -u {UNIT}").count("starting an interim raftfs")
         env.note(f"{ROUNDS} rounds, {interims} of them with an interim raftfs")
         check(interims > 0, "systemd has never waited for the mount, so this test shows nothing")
+
+
+WAITER = """import signal, sys
+signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped by SIGTERM"))
+print("waits", flush=True)
+open(sys.argv[1], sys.argv[2]).close()
+print("continued", flush=True)
+signal.pause()
+"""
+
+
+def install_web_host(machine, port):
+    """A web server on a read-only mount, and daemons on the main mount that handle SIGTERM."""
+    def waiter(order, arguments):
+        return f"[Unit]\n{order}\n[Service]\nExecStart=/usr/bin/python3 /srv/waiter.py {arguments}\nStandardOutput=append:/srv/%N.log\n"
+    units = {
+        "test.target.d/web.conf": "[Unit]\nWants=web.service remote-fs.target\n",
+        "raftfs@srv-www.service.d/www.conf": "[Service]\nEnvironment=OPTIONS=allow_other,ro,read=available,subdir=www,saved=/var/saved\n",
+        "web.service": "[Unit]\nRequires=raftfs@srv-www.service\nAfter=raftfs@srv-www.service\n"
+                       f"[Service]\nExecStart=/usr/bin/python3 -m http.server -b 127.0.0.1 -d /srv/www {port}\n",
+        "reader.service": waiter("After=remote-fs.target", "/mnt/raft/app.env r"),
+        "writer.service": waiter("After=remote-fs.target", "/mnt/raft/written w"),
+        "unordered.service": waiter("", "/mnt/raft/app.env r"),
+    }
+    for name, text in units.items():
+        (machine.root / "etc/systemd/system" / name).parent.mkdir(exist_ok=True)
+        (machine.root / "etc/systemd/system" / name).write_text(text)
+    (machine.root / "srv/www").mkdir()
+    (machine.root / "srv/waiter.py").write_text(WAITER)
+    machine.must("systemctl daemon-reload; systemctl start web")
+
+
+def shut_down(machine):
+    """Returns the seconds that the shutdown took."""
+    begin = time.monotonic()
+    machine.run("systemctl --no-block poweroff")
+    machine.proc.wait(60, "the shutdown")
+    machine.init = None
+    machine.close()
+    return time.monotonic() - begin
+
+
+def seconds_after_boot(machine, unit, event):
+    return int(machine.must(f"systemctl show -P {event}TimestampMonotonic {unit}")) / 1e6
+
+
+def start_waiters(machine):
+    machine.must("rm -f /srv/*.log; systemctl start reader writer unordered")
+    machine.eventually("grep -qx 'waiting_calls: 3' /mnt/raft/.raft/status")
+
+
+def check_responsive(machine, *commands):
+    for command in commands:
+        begin = time.monotonic()
+        machine.must(command)
+        check(time.monotonic() - begin < slow(8), f"'{command}' took {time.monotonic() - begin:.1f} s")
+
+
+@limit(300)
+def test_a_host_boots_serves_its_page_and_shuts_down_without_a_majority(env):
+    port = harness.free_ports(1)[0]
+
+    def fetch_page():
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}/", timeout=slow(5)) as reply:
+            return reply.read()
+
+    def check_page():
+        machine.eventually(f"python3 -c 'import socket; socket.socket().connect((\"127.0.0.1\", {port}))'")
+        equal(fetch_page(), b"hello", "the page")
+
+    def said(unit):
+        return (machine.root / f"srv/{unit}.log").read_text().split("\n")[:-1]
+
+    with booted(env) as (cluster, machine):
+        cluster.ctl("set", "www/index.html", "hello")
+        install_web_host(machine, port)
+        check_page()
+        machine.eventually("grep -q hello /var/saved/copy")
+        shut_down(machine)
+        cluster.kill(1)
+
+        machine.boot()
+        ready = seconds_after_boot(machine, UNIT, "ActiveEnter")
+        waited = ready - seconds_after_boot(machine, UNIT, "ExecMainStart")
+        check(20 <= waited < 20 + slow(8), f"the service waited {waited:.1f} s for a majority")
+        check(seconds_after_boot(machine, "web", "ActiveEnter") < ready - 5, "the web server waited for the main mount")
+        check_page()
+        start_waiters(machine)
+        check_responsive(machine, "! systemctl start app", "df", "stat /mnt/raft", "systemctl kill --kill-whom=main reader",
+                         f"systemctl reload {UNIT}", f"systemctl restart {UNIT}")
+        time.sleep(2)  # the host is not shutting down, so the reader must keep waiting in spite of SIGTERM
+        machine.eventually("grep -qx 'waiting_calls: 3' /mnt/raft/.raft/status")
+        cluster.start(1)
+        wait_for(lambda: said("writer") == said("unordered") == ["waits", "continued"], 30, "the programs to continue")
+        machine.eventually("! systemctl is-active reader")
+        machine.eventually("[ $(journalctl -b -u app.path | grep -c Started) = 2 ]")
+        check_path_unit(cluster, machine, "red")
+
+        machine.must("systemctl stop writer unordered")
+        cluster.kill(1)
+        time.sleep(slow(1))  # the cache lease ends
+        start_waiters(machine)
+        check_responsive(machine, "systemctl daemon-reload")
+        took = shut_down(machine)
+        env.note(f"the shutdown took {took:.1f} s")
+        check(took < slow(15), f"the shutdown took {took:.1f} s")
+        equal([said("reader"), said("writer")], [["waits", "stopped by SIGTERM"]] * 2, "what the daemons have printed")
 
 
 def upgrade_with(env, way):
