@@ -121,7 +121,7 @@ enum outage_verdict outage_judge(struct request *r)
 		return judge_available(r);
 	if (!has_lasted(r, OUTAGE_MS_MIN))
 		return OUTAGE_WAIT;
-	repeated_calls_note_wait(&m->repeated_calls, mount_now_ms(m));
+	repeated_calls_note_wait(&m->repeated_calls, r->began_ms, mount_now_ms(m));
 	if (!p->has_its_place) {
 		p->has_its_place = true;
 		return choose_place(r);
@@ -136,6 +136,8 @@ void outage_note_end(const struct request *r, int code)
 	struct repeated_calls *all = &r->mount->repeated_calls;
 	struct repeated_call *call = repeated_calls_find(all, r->caller);
 
+	if (call != NULL && outage_has_delayed(r)) /* the host may have been suspended since the last check */
+		all->last_wait_ms = mount_now_ms(r->mount);
 	if (code == -ERESTART)
 		repeated_calls_add(all, r->caller, mount_now_ms(r->mount))->awaits_step = true;
 	else if (code == -EINTR)

@@ -45,9 +45,9 @@ struct repeated_call *repeated_calls_add(struct repeated_calls *t, pid_t tid, ui
 	return c;
 }
 
-void repeated_calls_note_wait(struct repeated_calls *t, uint64_t now_ms)
+void repeated_calls_note_wait(struct repeated_calls *t, uint64_t began_ms, uint64_t now_ms)
 {
-	remove_old_calls(t, now_ms);
+	remove_old_calls(t, began_ms);
 	t->last_wait_ms = now_ms;
 }
 

@@ -29,8 +29,9 @@ struct repeated_calls {
 struct repeated_call *repeated_calls_add(struct repeated_calls *t, pid_t tid, uint64_t now_ms);
 struct repeated_call *repeated_calls_find(const struct repeated_calls *t, pid_t tid); /* NULL: none */
 void repeated_calls_remove(struct repeated_calls *t, pid_t tid);
-/* Call this regularly while any call waits for a quorum. */
-void repeated_calls_note_wait(struct repeated_calls *t, uint64_t now_ms);
+/* Call this regularly for each request that waits for a quorum. The time since it began does not age any entry, even if
+ * the host was suspended meanwhile. */
+void repeated_calls_note_wait(struct repeated_calls *t, uint64_t began_ms, uint64_t now_ms);
 
 /* For a handover. `awaits_step` travels with the thread's request. */
 void repeated_calls_save(const struct repeated_calls *t, struct buf *out);
