@@ -1,6 +1,7 @@
 /* Runs the mounts and the programs of the updaters, and cuts their hosts off. */
 #include "updaters.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +21,7 @@
 #define WAITED_US     1000000u /* no call takes this long in a healthy cluster */
 
 /* Only its own program uses any but the first of these. */
-enum step_path { PATH_OF_FILE, PATH_OF_TEMPORARY, PATH_OF_DIRECTORY, PATH_OF_SUBDIRECTORY };
+enum step_path { PATH_OF_FILE, PATH_OF_NOTHING, PATH_OF_TEMPORARY, PATH_OF_DIRECTORY, PATH_OF_SUBDIRECTORY };
 
 struct update_step {
 	enum syscall_kind call;
@@ -42,6 +43,7 @@ struct update_program {
 #define STEP(what, how) {.call = SYSCALL_##what, .flags = (how)}
 #define AWAIT(what, how) {.call = SYSCALL_##what, .flags = (how), .waits = true}
 #define CREATE_TEMPORARY {SYSCALL_OPEN, O_WRONLY | O_CREAT | O_TRUNC, .path = PATH_OF_TEMPORARY}
+#define TEST_ABSENT {SYSCALL_OPEN, O_RDONLY, .path = PATH_OF_NOTHING}
 #define DIRECTORY(what, which) {.call = SYSCALL_##what, .path = PATH_OF_##which}
 #define STEPS(...) .steps = (const struct update_step[]){__VA_ARGS__, {.is_last = true}}
 
@@ -49,6 +51,8 @@ struct update_program {
 static const struct update_program programs[] = {
 	{"count in place", UPDATED_IN_PLACE,
 	 STEPS(STEP(OPEN, O_RDWR), STEP(READ, 0), STEP(WRITE, 0))},
+	{"test -e absent || count in place", UPDATED_IN_PLACE,
+	 STEPS(TEST_ABSENT, STEP(OPEN, O_RDWR), STEP(READ, 0), STEP(WRITE, 0))},
 	{"echo $(($(cat file) + 1)) > file", UPDATED_IN_PLACE,
 	 STEPS(STEP(OPEN, O_RDONLY), STEP(READ, 0), STEP(CLOSE, 0),
 	       STEP(OPEN, O_WRONLY | O_CREAT | O_TRUNC), STEP(WRITE, 0)),
@@ -57,7 +61,7 @@ static const struct update_program programs[] = {
 	 STEPS(STEP(OPEN, O_RDONLY), STEP(READ, 0), STEP(CLOSE, 0),
 	       CREATE_TEMPORARY, STEP(WRITE, 0), STEP(CLOSE, 0), STEP(RENAME, 0))},
 	{"count under flock", UPDATED_UNDER_FLOCK,
-	 STEPS(STEP(OPEN, O_RDWR), AWAIT(FLOCK, F_WRLCK), STEP(READ, 0), STEP(WRITE, 0),
+	 STEPS(TEST_ABSENT, STEP(OPEN, O_RDWR), AWAIT(FLOCK, F_WRLCK), STEP(READ, 0), STEP(WRITE, 0),
 	       STEP(FLOCK, F_UNLCK))},
 	{"count as SQLite does", UPDATED_UNDER_FCNTL,
 	 STEPS(STEP(OPEN, O_RDWR), AWAIT(SETLK, F_RDLCK), STEP(READ, 0), STEP(SETLK, F_WRLCK),
@@ -69,7 +73,7 @@ static const struct update_program programs[] = {
 	 STEPS(STEP(OPEN, O_WRONLY | O_CREAT | O_APPEND), STEP(WRITE, 0), STEP(WRITE, 0),
 	       STEP(WRITE, 0))},
 	{"rotate the log", UPDATED_LOG,
-	 STEPS(CREATE_TEMPORARY, STEP(CLOSE, 0), STEP(RENAME, 0))},
+	 STEPS(TEST_ABSENT, CREATE_TEMPORARY, STEP(CLOSE, 0), STEP(RENAME, 0))},
 	{"mkdir -p; rmdir -p", UPDATED_BY_RENAME,
 	 STEPS(DIRECTORY(MKDIR, DIRECTORY), DIRECTORY(MKDIR, SUBDIRECTORY),
 	       DIRECTORY(RMDIR, SUBDIRECTORY), DIRECTORY(RMDIR, DIRECTORY))},
@@ -95,6 +99,7 @@ struct updater_process {
 	const struct update_step *step; /* the next one; NULL: no program runs */
 	struct update update;
 	bool has_failed;
+	bool asks_for_nothing; /* its latest path does not exist, so the kernel never knows that name */
 	uint64_t number; /* makes its own paths unique */
 	char path[SYSCALL_BYTES_MAX], temporary[SYSCALL_BYTES_MAX];
 };
@@ -128,7 +133,7 @@ static const char *name_of(enum updated_file file)
 static void put_path(const struct updater_process *up, enum step_path which,
                      char path[SYSCALL_BYTES_MAX])
 {
-	static const char *const endings[] = {[PATH_OF_TEMPORARY] = "",
+	static const char *const endings[] = {[PATH_OF_NOTHING] = ".none", [PATH_OF_TEMPORARY] = "",
 	                                      [PATH_OF_DIRECTORY] = ".d",
 	                                      [PATH_OF_SUBDIRECTORY] = ".d/x"};
 	const struct updater *u = up->updater;
@@ -154,7 +159,10 @@ static void on_return(struct process *p)
 	          p->kernel->host->name, p->pid, p->call.kind, name_of(up->update.file),
 	          (unsigned)p->call.flags, p->call.result, has_waited ? ", after a wait" : "",
 	          p->kernel->mount.stale ? ", stale" : "");
-	update_end_call(s->updaters->model, &up->update, p);
+	if (p->call.result == -ENOENT && up->asks_for_nothing)
+		p->call.result = 0;
+	else
+		update_end_call(s->updaters->model, &up->update, p);
 	up->has_failed |= p->call.result < 0 || p->signal != CALLER_CONTINUES;
 	/* A change that has timed out can still take effect, so the next program uses other names. */
 	if (p->call.result < 0 && path_call_locks_directory(p))
@@ -196,6 +204,7 @@ static void take_step(struct process *p)
 		p->is_exiting = p->signal != CALLER_CONTINUES;
 		p->call = (struct syscall){.kind = SYSCALL_CLOSE};
 	} else {
+		up->asks_for_nothing = step->path == PATH_OF_NOTHING;
 		put_path(up, step->path, up->path);
 		put_path(up, PATH_OF_TEMPORARY, up->temporary);
 		p->call = (struct syscall){
@@ -279,11 +288,14 @@ static void start_mount(struct updater *u)
 		        u->host, rng_permille(&s->rng, 750) ? READ_AVAILABLE : READ_LOCAL,
 		        UPDATERS_DIR);
 	u->shows_root = options.read != READ_AVAILABLE && rng_permille(&s->rng, 300);
+	if (!u->shows_root && rng_permille(&s->rng, 500)) /* the mount must then find that inode */
+		options.subdir = UPDATERS_DIR;
 	if (options.read == READ_AVAILABLE)
 		kernel_mount_available(&u->kernel, u->host, &opts, &options, &u->machine.shell);
+	else if (u->shows_root || options.subdir != NULL)
+		kernel_mount_dir(&u->kernel, u->host, &opts, &options, FS_ROOT_INO, NULL);
 	else
-		kernel_mount_dir(&u->kernel, u->host, &opts, &options,
-		                 u->shows_root ? FS_ROOT_INO : u->host->load->ino, NULL);
+		kernel_mount_dir(&u->kernel, u->host, &opts, &options, u->host->load->ino, NULL);
 }
 
 static void boot(struct updater *u)
@@ -315,10 +327,10 @@ static void cause_fault(struct updater *u)
 	const uint64_t kind = rng_below(&s->rng, 10),
 	               us = min_u64(rng_below(&s->rng, OUTAGE_US_MAX), s->ends_us - s->now_us);
 
-	if (kind == 0) {
+	if (kind == 0)
 		power_off(u);
+	if (kind == 0 && rng_permille(&s->rng, 500)) /* otherwise it boots without a majority */
 		return;
-	}
 	if (kind == 1) {
 		host_cause_fault(u->host, OUTAGE_US_MAX);
 		return;
@@ -327,6 +339,8 @@ static void cause_fault(struct updater *u)
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		u->host->cut_until_us[TO_NODE][i] = u->host->cut_until_us[TO_HOST][i] =
 		        s->now_us + us;
+	if (kind == 0)
+		return;
 	if (kind < 5)
 		host_lose_replies(u->host, us);
 	while (rng_permille(&s->rng, 400))
