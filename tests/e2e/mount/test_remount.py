@@ -7,7 +7,7 @@ import subprocess
 from contextlib import contextmanager
 from pathlib import Path
 
-from handovers import hand_over, raftfs_of
+from handovers import hand_over, raftfs_of, status_of
 from harness import BIN, Mount, Proc, check, equal, errno_of, program, run, text_of, wait_for
 
 
@@ -166,6 +166,17 @@ def test_a_mount_that_can_read_old_data_never_becomes_writable(env):
         host.succeeds("umount", host.path)
         host.mount("rw")
         host.refuses("read=available", "needs ro")
+
+
+def test_the_successor_of_a_mount_that_the_kernel_treats_as_writable_reads_no_old_data(env):
+    """Release 1.3.0 allowed such a remount, so programs may be writing."""
+    with env.cluster(1) as cluster:
+        m = cluster.mount("a", "ro,read=local")
+        equal(run(["mount", "-i", "-o", "remount,rw,nosuid,nodev", m.path], env.dir).returncode, 0, "exit code of the remount")
+        for n in range(2):
+            hand_over(m)
+            equal([status_of(m, key) for key in ("reads", "ignored_option", "lease")], ["linearizable", "read=local", "off"], "the status")
+            equal(errno_of(os.mkdir, m / str(n)), "ok", "a change")
 
 
 def test_ro_outlasts_a_handover_and_a_crash(env):
