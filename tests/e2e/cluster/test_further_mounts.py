@@ -189,3 +189,21 @@ def test_upgrade_replaces_every_mount_and_doctor_checks_each(env):
         check(f"warning: {gone} is still not mounted" in a.ctl("upgrade"), "upgrade does not name the broken mount")
         a.ctl("mount", "remove", gone)
         doctor.healthy()
+
+
+@limit(120)
+def test_all_mounts_follow_a_host_that_rejoins_a_restored_cluster(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, site, work = cluster.host("a").init(), env.dir / "site", env.dir / "work"
+        a.ctl("set", "nginx/page", "blue")
+        web = cluster.host("web").join(a.invite("--role", "client"), "--mount-only")
+        web.ctl("mount", "add", site, "-o", f"{AVAILABLE},subdir=nginx")
+        web.ctl("mount", "add", work)
+        a.ctl("backup", env.dir / "backup")
+        a.stop()
+        new = cluster.host("new").init("--restore", env.dir / "backup")
+        new.ctl("set", "nginx/page", "red")
+        said = web.ctl("rejoin", *new.invite("--role", "client"))
+        check(f"mounted {site}" in said and f"mounted {work}" in said, f"rejoin does not name the mounts: {said}")
+        equal((work / "nginx/page").read_text(), "red", "the page in the default mount")
+        wait_for(lambda: (site / "page").read_text() == "red", 15, "the new page in the read-only mount")

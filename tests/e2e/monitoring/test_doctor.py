@@ -186,6 +186,8 @@ def test_hosts_that_init_and_join_have_set_up(env):
     with ManagedCluster(env.dir) as cluster:
         a = cluster.host("a").init()
         web = cluster.host("web").join(a.invite(), "--mount-only")
+        site = env.dir / "site"
+        web.ctl("mount", "add", site, "-o", "ro,read=available")
         on_a, on_web = Doctor(env, a.toml), Doctor(env, web.toml)
         check("node 1 is running" in a.ctl("doctor", "--timeout", slow(10)), "doctor does not check the node of its host")
         check("node 1 is running" not in on_web.healthy(), "doctor checks the node of another host")
@@ -193,9 +195,10 @@ def test_hosts_that_init_and_join_have_set_up(env):
         on_a.solves("problem certificates: .*ca.key.* -> chmod")
         a.stop()
         on_a.finds("problem services: .*--foreground' is not running -> raftctl init --foreground", "skipped mount")
-        wait_for(lambda: errno_of(os.getxattr, web.mount, "user.raft.stale") == "ok", 15, "the mount to be stale")
-        on_web.finds("problem quorum: .* node 1", "warning mount: .* has been stale since 2")
-        web.kill()
+        wait_for(lambda: errno_of(os.getxattr, site, "user.raft.stale") == "ok", 15, "the mount to be stale")
+        on_web.finds("problem quorum: .* node 1", f"warning mount: {site} has been stale since 2",
+                     f"warning mount: {web.mount} cannot reach a leader")
+        web.stop()
 
 
 # Prints the property from the environment variable with its name.
