@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/network/listen.h"
+#include "../base/process/probe.h"
 #include "../base/process/subprocess.h"
 #include "../host/programs/host_options.h"
 #include "../host/state/host.h"
@@ -20,8 +21,9 @@
 
 /* `raftctl drill` needs free space of COPIES times the size of the standby's data: one part for a backup of the data,
  * one for the cluster that is restored from the backup, and one for that cluster to grow. */
-#define COPIES  3u
-#define POLL_MS 50u
+#define COPIES   3u
+#define POLL_MS  50u
+#define WRITE_MS 45000u /* the mount itself would wait for ever if its node failed */
 
 static char *name_file(const struct private_copy *c, const char *name, char path[PRIVATE_PATH_MAX])
 {
@@ -152,18 +154,24 @@ static bool is_ready(const struct private_copy *c)
 	       h.state == HOST_READY;
 }
 
+static int touch_dir(const void *dir, void *unused)
+{
+	(void)unused;
+	return utimensat(AT_FDCWD, dir, NULL, 0) == 0 ? 0 : -errno;
+}
+
 /* Test a write by updating the timestamps of the mount's root directory. Unlike creating a file, that cannot fail
  * because of a full quota or an existing name. */
 static int check_write(const struct private_copy *c, struct rfs_err *err)
 {
-	if (utimensat(AT_FDCWD, c->mount, NULL, 0) == 0)
-		return 0;
+	const int rc = probe_run(c->mount, &(char){0}, 1, WRITE_MS, touch_dir);
+
 	/* The restored files keep their owners, so a user other than root may not be permitted to set the timestamps.
 	 * Count that as success, because the cluster has already accepted a write: `raftctl init` waited for a leader,
 	 * and every new leader writes a log entry. */
-	return geteuid() != 0 && (errno == EACCES || errno == EPERM)
-	               ? 0
-	               : host_errno(err, "write to", c->mount);
+	if (rc == 0 || (geteuid() != 0 && (rc == -EACCES || rc == -EPERM)))
+		return 0;
+	return rfs_err_set(err, rc, "cannot write to %s: %s", c->mount, rfs_strerror(rc));
 }
 
 int private_copy_start(struct private_copy *c, struct cluster *idle, struct rfs_err *err)
