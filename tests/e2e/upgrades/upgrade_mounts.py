@@ -119,7 +119,7 @@ def test_a_host_of_the_last_release_gets_the_new_default_without_unmounting(env)
             reader.wait()
 
         doctor = Doctor(env, web.toml)
-        doctor.finds("warning mount: .* ignores its stored option read=available.* -> restart .*--foreground")
+        doctor.finds("warning mount: .* ignores its stored option read=available.* -> # restart .*--foreground")
         check("Restart it first" in web.ctl("mount", "add", site, code=1), "mount add does not name the old raftctl")
         web.stop()
         with programs_in(programs_on(web)):
