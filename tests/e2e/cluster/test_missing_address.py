@@ -26,7 +26,7 @@ def test_a_host_reads_without_its_address_and_joins_when_it_appears(env):
         # The host boots with another address, from which it could reach the other node.
         a.stop()
         cluster.network.renumber("a", "10.77.0.99")
-        a.start()
+        a.start_without_majority()
         check_reads_alone(copy)
         check("connected to node" not in a.said(), f"a node without its address takes part: {a.said()}")
 

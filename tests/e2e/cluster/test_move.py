@@ -98,7 +98,7 @@ def test_one_host_and_then_all_hosts_of_a_cluster_from_init_move(env):
         wait_for(lambda: b"from before" in web.saved_bytes(), 15, "a saved copy")
         for host in a, b, c, web:
             host.kill()
-        web.start()
+        web.start_without_majority()
         equal((copy_of_web / "kept").read_text(), "from before", "a file of the saved copy")
         if FULL:
             for host in nodes:

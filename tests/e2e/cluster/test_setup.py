@@ -110,7 +110,8 @@ def test_rebuild_upgrade_and_a_restart_without_a_quorum(env):
         b.stop()
         a.kill()
         c.kill()
-        b.start()
+        b.start_without_majority()
+        b.wait_said("listens on")
         with within(2, "the read"):
             equal(color(copy), "blue", "the color in the read-only mount")
         check(is_stale(copy / "color"), "the file is not marked as stale")

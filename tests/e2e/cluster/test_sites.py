@@ -52,7 +52,8 @@ def test_a_standby_shows_its_age_and_serves_its_host_without_the_link(env):
         check(time.monotonic() - cut_at < slow(1), f"the write has taken {time.monotonic() - cut_at:.1f} s")
         wait_for(lambda: reads(copy / "color", "blue"), 20, "the old value on the standby's host")
         d.kill()
-        d.start()
+        d.start_without_majority()
+        d.wait_said("listens on")
         for host in a, d:
             least = time.monotonic() - cut_at
             check(standbys_of(host)[d.id] >= least, f"the age on {host.name} is less than {least:.1f} s")

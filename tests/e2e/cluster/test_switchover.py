@@ -166,7 +166,8 @@ def test_the_age_survives_a_step_of_the_date_and_is_an_estimate_after_a_reboot(e
         def restart_with(*numbers):
             d.kill()
             saved.write_text("".join(f"{n:020}\n" for n in numbers))
-            d.start()
+            d.start_without_majority()
+            d.wait_said("listens on")
             return next((n["behind_seconds"], n["behind_is_estimate"]) for n in status_of(d)["nodes"] if n["standby"])
 
         age, is_estimate = restart_with(date + 3600000, boot, mono - 5000)

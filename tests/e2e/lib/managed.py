@@ -113,6 +113,11 @@ class ManagedHost:
             for path in self.mount_points():
                 self.wait_said(f"is mounted at {re.escape(str(path))}")
 
+    def start_without_majority(self):
+        """Unlike start(), this does not wait for the 20 s after which a mount reports that it is ready."""
+        self.launch()
+        wait_for(lambda: all(map(is_mounted, self.mount_points())), 30, f"the mounts of host {self.name}")
+
     def stop(self):
         self.proc.terminate(30)
         check(not is_mounted(self.mount), f"{self.mount} is still mounted")

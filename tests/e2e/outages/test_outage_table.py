@@ -207,5 +207,6 @@ def test_postgresql_survives_a_query_that_is_cancelled_in_an_outage(env):
             db.console.has_answer(2)
         equal(db.console.result("the commit"), "", "the output of the commit")
         db.store(2)
+        equal(db.console("select n from records order by n;").split(), ["1", "2"], "the records")
         db.close()
-        equal((db.logged_error(), db.read()), (None, ["1", "2"]), "the error in the log, and the records")
+        equal(db.logged_error(), None, "the error in the log")
