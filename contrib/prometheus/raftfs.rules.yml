@@ -9,7 +9,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No node has a leader, because no majority of the nodes is connected. Writes wait, and then fail.
+          summary: No node has a leader, because no majority of the nodes is connected. Reads and writes wait.
           description: >-
             `raftctl status` shows which nodes are missing. Run `raftctl doctor` on their hosts.
 
@@ -83,9 +83,23 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A mount has died or is cut off. Programs on its host get errors or old data.
+          summary: A mount has died or is cut off. Programs on its host get errors, or wait.
           description: >-
             `raftctl status` names the host. Run `raftctl doctor` there.
+
+      # The programs are not a label of this alert, because each change of a label would restart the alert.
+      - alert: RaftfsProgramsWait
+        expr: max by (job, mount_host, mount_point) (raftfs_waiting_calls) > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Programs wait, because their mount cannot reach a majority of the nodes.
+          description: >-
+            The labels `mount_host` and `mount_point` name the mount, and the annotation `programs` names the programs. Run `raftctl doctor` on that host.
+          programs: >-
+            {{ range printf "topk(1, raftfs_waiting_calls{job=%q, mount_host=%q, mount_point=%q})"
+            $labels.job $labels.mount_host $labels.mount_point | query }}{{ .Labels.programs }}{{ end }}
 
       - alert: RaftfsLockLost
         expr: max by (job) (raftfs_open_lost_locks) > 0

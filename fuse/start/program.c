@@ -13,6 +13,7 @@
 #include "../available/available.h"
 #include "../core/ops/session_end.h"
 #include "../core/caches/going_back.h"
+#include "../core/requests/waiting_calls.h"
 #include "../daemon.h"
 #include "../kernel_mount.h"
 #include "../probe.h"
@@ -417,6 +418,13 @@ int program_start_node(struct program *p)
 	return rc == 0 ? 0 : print_error(&err, EXIT_MOUNT);
 }
 
+static unsigned put_waiting_programs(void *ctx, struct buf *programs)
+{
+	const struct program *p = ctx;
+
+	return p->mount != NULL ? waiting_calls_put_programs(p->mount, programs) : 0;
+}
+
 /* Give the client a description of this mount. The client sends it to the nodes, so that `raftctl status` can list the
  * mount. */
 static void report_mount(const struct program *p)
@@ -553,6 +561,7 @@ void program_begin_serving(struct program *p)
 	if (p->ready)
 		return;
 	p->ready = true;
+	client_on_waiting_calls(p->client, put_waiting_programs, p);
 	report_mount(p);
 	service_begin_serving(&(struct guardian_owner){&p->loop, p->mountpoint, &p->args}, p->mount);
 }

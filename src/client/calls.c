@@ -411,6 +411,12 @@ void client_on_top(struct client *c, client_top_cb cb, void *ctx)
 	c->presence.on_top_ctx = ctx;
 }
 
+void client_on_waiting_calls(struct client *c, client_waiting_calls_cb cb, void *ctx)
+{
+	c->presence.on_waiting_calls = cb;
+	c->presence.on_waiting_calls_ctx = ctx;
+}
+
 void client_set_lost_locks(struct client *c, const struct wire_lost_locks *locks)
 {
 	c->presence.lost_locks = *locks;

@@ -305,6 +305,10 @@ typedef void (*client_top_cb)(void *ctx, uint32_t rows_max, struct buf *out);
 void client_on_top(struct client *c, client_top_cb cb, void *ctx);
 /* Add `locks` to the reports of client_set_mount(). */
 void client_set_lost_locks(struct client *c, const struct wire_lost_locks *locks);
+/* Call `cb` before each periodic report of client_set_mount(). It must return the number of calls that wait for the
+ * end of an outage, and append the names of their programs to `programs` (struct wire_waiting_calls). */
+typedef unsigned (*client_waiting_calls_cb)(void *ctx, struct buf *programs);
+void client_on_waiting_calls(struct client *c, client_waiting_calls_cb cb, void *ctx);
 
 /* Report each change of the cluster's files once and in order. One node sends the changes. If it
  * fails, is silent, or has no leader, another node continues at the same place.

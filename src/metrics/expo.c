@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 #include "../base/log.h"
+#include "../base/text.h"
 
 void expo_family(struct buf *b, const char *name, const char *type, const char *help)
 {
@@ -16,6 +17,22 @@ void expo_sample(struct buf *b, const char *name, const char *labels, uint64_t v
 
 	buf_printf(b, "%s%s%s%s %llu\n", name, bare ? "" : "{", labels, bare ? "" : "}",
 	           ull(value));
+}
+
+void expo_put_label(struct buf *labels, const char *name, const char *value)
+{
+	struct buf shown = {};
+
+	/* Prometheus rejects all metrics of a node if one label is not valid UTF-8. */
+	text_put_printable(&shown, value, strlen(value));
+	buf_printf(labels, "%s%s=\"", labels->len > 0 ? "," : "", name);
+	for (size_t i = 0; i < shown.len; i++) {
+		if (shown.data[i] == '"' || shown.data[i] == '\\')
+			buf_put_u8(labels, '\\');
+		buf_put_u8(labels, shown.data[i]);
+	}
+	buf_printf(labels, "\"");
+	buf_free(&shown);
 }
 
 void expo_counter(struct buf *b, const char *name, const char *help, uint64_t value)

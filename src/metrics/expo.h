@@ -13,6 +13,9 @@
 void expo_family(struct buf *b, const char *name, const char *type, const char *help);
 /* Write one sample of a metric. `labels`: the text between the braces, or "". */
 void expo_sample(struct buf *b, const char *name, const char *labels, uint64_t value);
+/* Append the label name="value" to `labels`, after a comma unless it is the first. `value` may contain any byte, and
+ * Prometheus shows it as text_put_printable() writes it. A NUL follows, as after buf_printf(). */
+void expo_put_label(struct buf *labels, const char *name, const char *value);
 
 /* Write a metric with one sample and without labels. expo_seconds() writes a histogram. */
 void expo_counter(struct buf *b, const char *name, const char *help, uint64_t value);

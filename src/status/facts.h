@@ -12,7 +12,7 @@
  *
  * src/client/health/ evaluates the cluster's health, and src/sync/summary.h evaluates rollouts. The web page and the
  * metrics need no authentication, so a fact that contains a path, a key or an error message must be shown only by
- * raftctl. */
+ * raftctl. The one exception is the metric raftfs_waiting_calls, which names a mount point and programs. */
 #ifndef RFS_STATUS_FACTS_H
 #define RFS_STATUS_FACTS_H
 
@@ -50,7 +50,10 @@ void facts_put_standby_metrics(struct buf *text, const struct survey *s);
  * other node, even if the link to that node has no fault. */
 void facts_begin_link_metrics(struct buf *text);
 void facts_put_link_metrics(struct buf *text, const struct wire_link *l);
-/* Write the number of mounts in each state. `list` contains items that are encoded with wire_mount_fields. */
+/* The most mounts that the metric raftfs_waiting_calls names. Each one is a time series in Prometheus. */
+#define FACTS_WAITING_MOUNTS_MAX 64u
+/* Write the number of mounts in each state, their lost locks, and their waiting calls. `list` contains items that are
+ * encoded with wire_mount_fields. */
 void facts_put_mount_metrics(struct buf *text, const struct buf *list);
 
 /* ---- single values, for use in messages ---- */

@@ -1,4 +1,5 @@
 /* Status values (fact.h) that a mount reports to the nodes. */
+#include <string.h>
 #include "../base/fields.h"
 #include "../metrics/expo.h"
 #include "facts.h"
@@ -73,16 +74,61 @@ void facts_of_mount(const struct fact_output *out, const struct wire_mount *m)
 	}
 }
 
-/* Write only the number of mounts, not their host names, because anyone can read the metrics. */
+/* The samples of the metric raftfs_waiting_calls. */
+struct waiting_mounts {
+	struct buf labels[FACTS_WAITING_MOUNTS_MAX];
+	uint64_t calls[FACTS_WAITING_MOUNTS_MAX];
+	size_t n;
+	uint64_t other_calls; /* of the mounts that do not fit */
+};
+
+static void add_waiting_mount(struct waiting_mounts *w, const struct wire_mount *m)
+{
+	struct buf labels = {};
+	size_t i = 0;
+
+	if (!mount_is_running(m) || m->waiting_calls.n == 0)
+		return;
+	expo_put_label(&labels, "mount_host", m->host);
+	expo_put_label(&labels, "mount_point", m->mount_point);
+	expo_put_label(&labels, "programs", m->waiting_calls.programs);
+	/* Containers and clones can have equal labels, but Prometheus accepts only one sample for them. */
+	while (i < w->n && strcmp((const char *)w->labels[i].data, (const char *)labels.data) != 0)
+		i++;
+	if (i == FACTS_WAITING_MOUNTS_MAX)
+		w->other_calls += m->waiting_calls.n;
+	else
+		w->calls[i] += m->waiting_calls.n;
+	if (i == w->n && i < FACTS_WAITING_MOUNTS_MAX)
+		w->labels[w->n++] = labels;
+	else
+		buf_free(&labels);
+}
+
+static void put_waiting_mounts(struct buf *text, const struct waiting_mounts *w)
+{
+	static const char name[] = "raftfs_waiting_calls";
+
+	expo_family(text, name, "gauge",
+	            "System calls that wait in a mount for the end of an outage. The sample "
+	            "without labels counts the calls of the mounts that are too many to name.");
+	expo_sample(text, name, "", w->other_calls);
+	for (size_t i = 0; i < w->n; i++)
+		expo_sample(text, name, (const char *)w->labels[i].data, w->calls[i]);
+}
+
+/* Anyone can read the metrics, so they name a mount only while its calls wait, and never name a file. */
 void facts_put_mount_metrics(struct buf *text, const struct buf *list)
 {
 	struct reader r = reader_of(list->data, list->len);
+	struct waiting_mounts waiting = {};
 	uint64_t counts[STATES] = {0}, n_lost_locks = 0;
 	struct wire_mount m;
 
 	while (fields_next_item(&r, &wire_mount_fields, &m)) {
 		counts[known_state(&m)]++;
 		n_lost_locks += count_lost_locks(&m);
+		add_waiting_mount(&waiting, &m);
 	}
 	expo_family(text, "raftfs_mounts", "gauge",
 	            "Number of mounts that this node knows, by state. A lost mount is one that "
@@ -93,4 +139,7 @@ void facts_put_mount_metrics(struct buf *text, const struct buf *list)
 	            "File locks that mounts have lost while programs still have the files open. "
 	            "Restart the programs that 'raftctl status' lists.");
 	expo_sample(text, "raftfs_open_lost_locks", "", n_lost_locks);
+	put_waiting_mounts(text, &waiting);
+	for (size_t i = 0; i < waiting.n; i++)
+		buf_free(&waiting.labels[i]);
 }

@@ -227,6 +227,7 @@ static const struct field mount[] = {
 	[6] = FIELD(host), FIELD(silent_ms), FIELD(session), FIELD(run),
 	[10] = LINK_FIELDS(link.),
 	[18] = FIELD(lost_locks.n), FIELD(lost_locks.first), FIELD(counts_activity),
+	[21] = FIELD(waiting_calls.n), FIELD(waiting_calls.programs),
 };
 #undef STRUCT
 const struct fields wire_mount_fields = FIELDS(mount, struct wire_mount);

@@ -525,6 +525,13 @@ struct wire_lost_locks {
 	char first[WIRE_TEXT_MAX]; /* names the program and the file of one lock; "": not disclosed */
 };
 
+/* The system calls that wait in a mount for the end of an outage. */
+struct wire_waiting_calls {
+	uint32_t n;
+	/* The names of their programs, separated by ", ". A longer list ends with "...". */
+	char programs[WIRE_TEXT_MAX];
+};
+
 /* What a mount reports about itself to every node, each WIRE_MOUNT_REPORT_MS. */
 #define WIRE_MOUNT_REPORT_MS 2000u
 struct wire_mount {
@@ -536,6 +543,7 @@ struct wire_mount {
 	uint64_t run; /* a random number that tells the mounts of clones apart; 0: not known */
 	struct wire_link link; /* its worst link to a node */
 	struct wire_lost_locks lost_locks;
+	struct wire_waiting_calls waiting_calls;
 	bool counts_activity; /* it accepts FRAME_TOP */
 	/* Only in a node's list of mounts: */
 	char host[WIRE_AUTHOR_BYTES]; /* the mount's name as an author */

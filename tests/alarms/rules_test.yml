@@ -131,6 +131,30 @@ tests:
         exp_samples:
           - {labels: '{alertname="RaftfsLockLost", job="raftfs-open"}', value: 1}
 
+  # On web, the waiting programs change in the last scrape, and two nodes report them. On db, an election delays one call.
+  - interval: 15s
+    input_series:
+      - {series: 'raftfs_waiting_calls{job="raftfs", instance="a"}', values: 0x12}
+      - {series: 'raftfs_waiting_calls{job="raftfs", instance="a", mount_host="web", mount_point="/mnt/\"a\"", programs="nginx"}', values: 1x11 stale}
+      - {series: 'raftfs_waiting_calls{job="raftfs", instance="a", mount_host="web", mount_point="/mnt/\"a\"", programs="nginx, cron"}', values: _x12 2}
+      - {series: 'raftfs_waiting_calls{job="raftfs", instance="b", mount_host="web", mount_point="/mnt/\"a\"", programs="nginx, cron"}', values: _x12 2}
+      - {series: 'raftfs_waiting_calls{job="raftfs", instance="a", mount_host="db", mount_point="/mnt/raft", programs="postgres"}', values: _x12 5}
+    promql_expr_test:
+      - expr: count by (alertname, mount_host) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="RaftfsProgramsWait", mount_host="web"}', value: 1}
+    alert_rule_test:
+      - alertname: RaftfsProgramsWait
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: raftfs, severity: critical, mount_host: web, mount_point: '/mnt/"a"'}
+            exp_annotations:
+              summary: Programs wait, because their mount cannot reach a majority of the nodes.
+              description: >-
+                The labels `mount_host` and `mount_point` name the mount, and the annotation `programs` names the programs. Run `raftctl doctor` on that host.
+              programs: nginx, cron
+
   # After 40 hours. Time begins at 0.
   - interval: 5m
     input_series:

@@ -9,6 +9,7 @@
 #include "../../src/raftctl/core/layout.h"
 #include "../../src/cluster/mount_list.h"
 #include "../../src/replica/clients/mount_table.h"
+#include "../../src/status/facts.h"
 #include "../support/own_reports.h"
 
 static struct mount_table *nodes[2];
@@ -262,6 +263,67 @@ START_TEST(test_fifty_hosts_fit_on_one_screen_with_the_faults_first)
 }
 END_TEST
 
+static void report_waiting(size_t conn, const char *host, uint32_t calls, const char *programs)
+{
+	struct wire_mount m = {.mount_point = "/mnt", .run = conn, .waiting_calls.n = calls};
+
+	(void)snprintf(m.waiting_calls.programs, sizeof(m.waiting_calls.programs), "%s", programs);
+	ck_assert(mount_table_take_report(nodes[0], &conns[conn], host, &m, 0));
+}
+
+/* Put the first node's metrics of mounts into `text`, and return the number of mounts that they name. */
+static size_t show_metrics(void)
+{
+	struct buf bytes = {};
+	size_t named = 0;
+
+	mount_table_put_list(nodes[0], NULL, NULL, 0, &bytes);
+	buf_clear(&text);
+	facts_put_mount_metrics(&text, &bytes);
+	buf_free(&bytes);
+	for (const char *at = (const char *)text.data; (at = strstr(at, "mount_host=")) != NULL; at++)
+		named++;
+	return named;
+}
+
+START_TEST(test_the_metrics_name_a_mount_only_while_its_calls_wait)
+{
+	report_waiting(0, "idle", 0, "");
+	report_waiting(1, "web", 3, "nginx, cron");
+	ck_assert_uint_eq(show_metrics(), 1);
+	assert_shown("\nraftfs_waiting_calls{mount_host=\"web\",mount_point=\"/mnt\","
+	             "programs=\"nginx, cron\"} 3\n");
+	mount_table_conn_lost(nodes[0], &conns[1]);
+	ck_assert_uint_eq(show_metrics(), 0);
+	assert_shown("\nraftfs_waiting_calls 0\n");
+}
+END_TEST
+
+START_TEST(test_the_name_of_a_program_cannot_break_the_metrics)
+{
+	report_waiting(0, "web", 1, "a\"} 1\n\\\xff");
+	ck_assert_uint_eq(show_metrics(), 1);
+	assert_shown("programs=\"a\\\"} 1\\\\n\\\\\\\\xff\"} 1\n");
+}
+END_TEST
+
+START_TEST(test_the_samples_of_waiting_calls_are_unique_and_bounded)
+{
+	report_waiting(0, "clone", 1, "nginx");
+	report_waiting(1, "clone", 2, "nginx");
+	ck_assert_uint_eq(show_metrics(), 1);
+	assert_shown("programs=\"nginx\"} 3\n");
+	for (size_t i = 0; i < FACTS_WAITING_MOUNTS_MAX + 4; i++) {
+		char host[32];
+
+		(void)snprintf(host, sizeof(host), "host%zu", i);
+		report_waiting(2 + i, host, 2, "cron");
+	}
+	ck_assert_uint_eq(show_metrics(), FACTS_WAITING_MOUNTS_MAX);
+	assert_shown("\nraftfs_waiting_calls 10\n");
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("mount_list");
@@ -281,6 +343,9 @@ int main(void)
 	tcase_add_test(c, test_the_table_is_bounded_for_a_connection_a_host_and_all_hosts);
 	tcase_add_test(c, test_the_text_stays_short_and_printable_and_shows_faults_first);
 	tcase_add_test(c, test_fifty_hosts_fit_on_one_screen_with_the_faults_first);
+	tcase_add_test(c, test_the_metrics_name_a_mount_only_while_its_calls_wait);
+	tcase_add_test(c, test_the_name_of_a_program_cannot_break_the_metrics);
+	tcase_add_test(c, test_the_samples_of_waiting_calls_are_unique_and_bounded);
 	suite_add_tcase(s, c);
 	srunner_run_all(r, CK_ENV);
 	failed = srunner_ntests_failed(r);

@@ -1,6 +1,9 @@
 /* Regularly reports the state of a mount to all nodes, for `raftctl status`. */
 #include "presence.h"
 
+#include <stdio.h>
+#include <string.h>
+
 static bool has_mount(const struct presence *p)
 {
 	return p->mount.mount_point[0] != '\0';
@@ -31,12 +34,29 @@ void presence_answer_top(const struct presence *p, struct link *l, const struct 
 	buf_free(&sample);
 }
 
+static struct wire_waiting_calls find_waiting_calls(const struct presence *p)
+{
+	struct wire_waiting_calls calls = {};
+	const size_t size = sizeof(calls.programs);
+	struct buf names = {};
+
+	if (p->on_waiting_calls == NULL)
+		return calls;
+	calls.n = p->on_waiting_calls(p->on_waiting_calls_ctx, &names);
+	buf_put_u8(&names, 0);
+	if ((size_t)snprintf(calls.programs, size, "%s", (const char *)names.data) >= size)
+		memcpy(calls.programs + size - sizeof("..."), "...", sizeof("..."));
+	buf_free(&names);
+	return calls;
+}
+
 static void report_to_all(struct presence *p)
 {
 	p->at_ms = client_now(p->core) + WIRE_MOUNT_REPORT_MS;
 	p->had_leader = p->leader->target != NULL;
 	p->mount.session = p->session->id;
 	p->mount.link = links_find_worst(p->links);
+	p->mount.waiting_calls = find_waiting_calls(p);
 	for (size_t i = 0; i < p->links->n; i++)
 		presence_report_to(p, p->links->nodes[i]);
 }

@@ -14,6 +14,8 @@ struct presence {
 	struct wire_lost_locks lost_locks;
 	client_top_cb on_top; /* NULL: the mount does not count */
 	void *on_top_ctx;
+	client_waiting_calls_cb on_waiting_calls; /* NULL: the mount reports none */
+	void *on_waiting_calls_ctx;
 	uint64_t at_ms;  /* time of the next report */
 	bool had_leader; /* a leader was known at the last report */
 };
