@@ -12,7 +12,7 @@ hostname "$1"
 mkdir -p "$2/etc" "$2/bin"
 for name in passwd group nsswitch.conf hosts ld.so.cache alternatives; do [ ! -e /etc/$name ] || cp -a /etc/$name "$2/etc"; done
 mount --bind "$2/etc" /etc
-for dir in /mnt /run /var/lib /var/backups; do [ ! -d $dir ] || mount -t tmpfs -o mode=755 tmpfs $dir; done
+for dir in /mnt /run /srv /var/lib /var/backups; do [ ! -d $dir ] || mount -t tmpfs -o mode=755 tmpfs $dir; done
 echo ready
 exec sleep infinity
 """

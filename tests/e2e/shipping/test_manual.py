@@ -1,6 +1,6 @@
 """Runs the examples of README.md, docs/guide/access.md and docs/guide/security.md word for word, and checks what these pages promise.
 
-Each host has its own network, host name, /etc, /mnt, /run, /var/lib and /var/backups. These hosts have no systemd, so `raftctl` is a
+Each host has its own network, host name, /etc, /mnt, /run, /srv, /var/lib and /var/backups. These hosts have no systemd, so `raftctl` is a
 shell function that adds --foreground to init and join. tests/deb/lifecycle.sh runs the same two commands with systemd.
 """
 
@@ -231,6 +231,48 @@ def test_every_example_does_what_its_page_promises(env):
             host.close()
         network.close()
     equal(sorted(manual.left), [], "examples that no test runs")
+
+
+def check_output(host, page, command):
+    """Run a command of an example, until it prints the lines that follow it there. Numbers may differ."""
+    (block,) = [block for block in blocks_of(page) if f"$ {command}" in block]
+    shown = "".join(line + "\n" for line in block[block.index(f"$ {command}") + 1:])
+    wanted = re.sub(r"\d+", r"\\d+", re.escape(shown))
+    wait_for(lambda: re.fullmatch(wanted, host.type(f"{command} || true")), 20, f"{command} to print {shown}", every=0.2)
+
+
+@limit(120)
+def test_the_examples_of_an_outage(env):
+    need_fuse()
+    outages, read_only, hosts = "docs/guide/outages.md", "docs/guide/read-only.md", []
+    network = Hosts(env.dir, ["a", "web"])
+    try:
+        for number, name in enumerate(["a", "web"], 1):
+            network.renumber(name, f"10.0.0.{number}")
+            hosts.append(Host(env.dir, name, network.inside(name)))
+        a, web = hosts
+        said = a.set_up("raftctl init", r"\nraftctl join .*\n")
+        node = a.procs[-1]
+        web.set_up(JOIN.replace("TOKEN", token_in(said)) + " --mount-only")
+        web.type("cd /mnt/raft && echo blue > color && mkdir nginx && echo 8080 > nginx/port")
+        [add] = block_of(outages, "raftctl mount add")
+        equal(block_of(read_only, "raftctl mount add"), [add], "the command for the read-only mount")
+        web.type(add)
+        web.type("cat /srv/nginx/port && until grep -rq 8080 /var/lib/raftfs/saved; do sleep 0.05; done", "8080")
+
+        node.terminate(30)
+        check_output(web, read_only, "grep stale /srv/nginx/.raft/status")
+        web.type("cat /srv/nginx/port", "8080")
+        reader = web.start(block_of(outages, "$ cat")[0].removeprefix("$ ") + " wait $!")
+        check_output(web, outages, "grep waiting_call /mnt/raft/.raft/status")
+        web.type("df /mnt/raft && stat /mnt/raft")
+
+        a.start("exec raftctl init --foreground")
+        equal((reader.wait(30), reader.said()), (0, "blue\n"), "the result of the waiting read")
+    finally:
+        for host in hosts:
+            host.close()
+        network.close()
 
 
 def test_the_settings_for_keys_let_a_group_read(env):
