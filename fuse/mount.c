@@ -15,7 +15,7 @@
 #include "core/caches/kernel_cache.h"
 #include "core/requests/request.h"
 #include "core/requests/reroute.h"
-#include "core/requests/top_directory.h"
+#include "core/requests/top_query.h"
 #include "core/handover/messages.h"
 #include "core/handover/resume.h"
 #include "core/handover/saved_core.h"
@@ -204,7 +204,7 @@ void mount_update_available(struct mount *m)
 
 void mount_set_point(struct mount *m, uint64_t at)
 {
-	top_directory_set_point(m, at != 0 ? at : MOUNT_AT_MISSING);
+	top_query_set_point(m, at != 0 ? at : MOUNT_AT_MISSING);
 }
 
 /* ---- starting ---- */

@@ -61,7 +61,7 @@
  *   checks.c           ends requests after a signal or a timeout
  *   reroute.c          moves the requests when an outage begins or ends
  *   request.c          starts, sends and ends requests; progress.c has their states and queues
- *   top_directory.c    answers for the top directory in an outage
+ *   top_directory.c    answers for the top directory in an outage; top_query.c asks for it afterwards
  *   stale_reads.c      keeps a stale read from returning an older state than the mount has seen
  *   outage.c           decides where a call waits through an outage; waiting_calls.c names those calls
  *   failures.c         reports failed requests

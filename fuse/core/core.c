@@ -11,7 +11,7 @@
 #include "caches/pages.h"
 #include "requests/checks.h"
 #include "requests/request.h"
-#include "requests/top_directory.h"
+#include "requests/top_query.h"
 #include "requests/usage.h"
 #include "dot_raft/virtual.h"
 #include "open_files/writing.h"
@@ -93,7 +93,7 @@ void mount_begin(struct mount *m)
 	client_on_drop(m->client, on_object_dropped, m);
 	client_on_unclaimed(m->client, lock_on_unclaimed, m);
 	client_on_top(m->client, usage_put_sample, m);
-	top_directory_start(m);
+	top_query_start(m);
 	kernel_cache_start(m);
 	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
 	mount_set_timer(m, MOUNT_TIMER_LOCKS, 0);
@@ -138,7 +138,7 @@ void mount_close(struct mount *m)
 	cancel_request(&m->writing.sent);
 	cancel_request(&m->pages.probe);
 	lock_probes_cancel(m);
-	top_directory_stop(m);
+	top_query_stop(m);
 	client_on_drop(m->client, NULL, NULL);
 	client_on_unclaimed(m->client, NULL, NULL);
 	client_on_top(m->client, NULL, NULL);

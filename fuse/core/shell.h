@@ -101,6 +101,9 @@ struct mount_processes {
 	 * before the first call for a reply. The function keeps the thread's CPU time there between the calls. */
 	bool (*has_handled_reply)(const struct mount *m, pid_t tid, uint64_t *cpu_ns);
 
+	/* Whether the host is shutting down. The answer may come only with a later call. This pointer may be NULL. */
+	bool (*is_host_stopping)(void);
+
 	/* Call the following functions only for a thread that is waiting for a reply of the mount. */
 	enum caller_signals (*signals)(const struct mount *m, pid_t tid);
 	/* Whether the thread is in exit(2). */

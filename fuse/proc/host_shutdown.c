@@ -11,7 +11,7 @@
 #include "../../src/base/clock.h"
 #include "../../src/base/process/subprocess.h"
 
-#define ASK_EVERY_MS 1000u
+#define ASK_EVERY_MS 2000u
 /* An answer expires, because an administrator can cancel a shutdown. */
 #define ANSWER_VALID_MS 5000u
 

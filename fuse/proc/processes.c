@@ -406,8 +406,6 @@ static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 		return CALLER_STOPS;
 	if ((pending & (signal_bit(SIGINT) | signal_bit(SIGQUIT))) != 0 && is_in_foreground(tid))
 		return CALLER_STOPS;
-	if ((pending & signal_bit(SIGTERM)) != 0 && host_is_shutting_down())
-		return CALLER_STOPS;
 	return CALLER_CONTINUES;
 }
 
@@ -624,6 +622,7 @@ const struct mount_processes linux_processes = {
         .appends = appends,
         .find_user = find_user,
         .call_kind = find_call_kind,
+        .is_host_stopping = host_is_shutting_down,
         .tests_writing = tests_writing,
         .get_groups = get_groups,
         .get_label = get_label,

@@ -6,7 +6,7 @@
 #include "fuse_shell.h"
 #include "../../fuse/core/ops/ops.h"
 #include "../../fuse/core/requests/request.h"
-#include "../../fuse/core/requests/top_directory.h"
+#include "../../fuse/core/requests/top_query.h"
 #include "../../src/base/log.h"
 
 #define PID        (1 << 30) /* no process has this id */
@@ -207,7 +207,7 @@ START_TEST(test_calls_wait_for_the_inode_of_the_subdirectory)
 {
 	options.subdir = (char[]){"app"};
 	kind_of_call = CALL_UNKNOWN;
-	top_directory_start(&m);
+	top_query_start(&m);
 	ck_assert_int_eq(look_up_new_name(), UNANSWERED);
 	ck_assert_int_eq(sent.op.kind, FS_OP_RESOLVE);
 	answer_with_directory(77, 0755);
@@ -221,6 +221,20 @@ START_TEST(test_systemd_does_not_wait_for_long)
 	op_lookup(new_request(), FS_ROOT_INO, "environment");
 	ck_assert_int_eq(reply_within(2000), UNANSWERED);
 	ck_assert_int_eq(reply_within(2000), ETIMEDOUT);
+}
+END_TEST
+
+static bool say_yes(void)
+{
+	return true;
+}
+
+START_TEST(test_no_call_waits_for_long_while_the_host_shuts_down)
+{
+	kind_of_call = CALL_UNKNOWN;
+	ck_assert_int_eq(look_up_new_name(), UNANSWERED);
+	processes.is_host_stopping = say_yes;
+	ck_assert_int_eq(reply_within(100), ETIMEDOUT);
 }
 END_TEST
 
@@ -247,6 +261,7 @@ int main(void)
 	tcase_add_loop_test(tc, test_a_call_that_has_passed_a_remembered_mode_is_checked_again, 0, 2);
 	tcase_add_test(tc, test_calls_wait_for_the_inode_of_the_subdirectory);
 	tcase_add_test(tc, test_systemd_does_not_wait_for_long);
+	tcase_add_test(tc, test_no_call_waits_for_long_while_the_host_shuts_down);
 	tcase_add_test(tc, test_a_refused_host_does_not_wait);
 	suite_add_tcase(s, tc);
 	r = srunner_create(s);

@@ -9,6 +9,7 @@
 #include "progress.h"
 #include "request.h"
 #include "timeouts.h"
+#include "top_query.h"
 
 #define CHECK_SIGNALS_EVERY_MS 50u   /* FUSE reports only the first signal; /proc shows the others */
 #define NO_SIGNALS_MS          3000u /* must be longer than an election */
@@ -178,6 +179,7 @@ void requests_check(struct mount *m)
 			needed = needed || progress_of(r)->check_at_ms != 0;
 		}
 	} while (ended);
+	top_query_ask_for_waiters(m);
 	if (needed)
 		progress_start_timer(m);
 }

@@ -53,6 +53,12 @@ static bool is_service_manager(const struct mount *m, pid_t tid)
 	       strncmp(name, "systemd", sizeof(name)) == 0;
 }
 
+/* A service that handles SIGTERM would hold the shutdown up until systemd kills it. */
+static bool is_host_stopping(const struct mount *m)
+{
+	return m->shell->processes->is_host_stopping != NULL && m->shell->processes->is_host_stopping();
+}
+
 /* ---- waiting where the kernel holds no lock ---- */
 
 static enum call_kind find_movable_call(const struct request *r)
@@ -126,7 +132,7 @@ enum outage_verdict outage_judge(struct request *r)
 		p->has_its_place = true;
 		return choose_place(r);
 	}
-	if (has_lasted(r, SERVICE_MANAGER_WAITS_MS) && is_service_manager(m, r->caller))
+	if (has_lasted(r, SERVICE_MANAGER_WAITS_MS) && (is_service_manager(m, r->caller) || is_host_stopping(m)))
 		return OUTAGE_GIVE_UP;
 	return OUTAGE_WAIT;
 }

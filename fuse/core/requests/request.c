@@ -378,6 +378,7 @@ static void send_to_cluster(struct request *r, const struct fs_op *op, struct fs
 
 	if (top_directory_holds_back(r)) {
 		progress_wait(r, op, WAIT_TOP_DIRECTORY);
+		progress_start_timer(r->mount); /* see top_query_ask_for_waiters() */
 	} else if (depends_on_locks(r, op) && client_is_resuming(r->mount->client)) {
 		progress_wait(r, op, WAIT_SESSION);
 	} else if (has_waited_under_lost_lock(r)) {

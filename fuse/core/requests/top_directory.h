@@ -12,13 +12,6 @@
 
 #include "../state/mount_state.h"
 
-/* Call this when the mount begins to serve. top_directory_stop() cancels what it has asked the cluster. */
-void top_directory_start(struct mount *m);
-void top_directory_stop(struct mount *m);
-
-/* Replace MOUNT_AT_UNKNOWN by the point of -o at=, or by MOUNT_AT_MISSING. */
-void top_directory_set_point(struct mount *m, uint64_t at);
-
 /* Remember the result of a request for the attributes, the access control list, or the free space. */
 void top_directory_note_attr(struct mount *m, const struct fs_attr *attr);
 void top_directory_note_acl(struct mount *m, const struct fs_result *res);
@@ -26,8 +19,10 @@ bool top_directory_note_space(struct mount *m, const struct fs_result *res); /* 
 /* The attributes for a reply from memory. */
 struct fs_attr top_directory_recall(struct mount *m);
 
-/* Whether `r` must wait in mount.top.waiters. If so, this asks the cluster for what is missing. */
+/* Whether `r` must wait in mount.top.waiters. */
 bool top_directory_holds_back(const struct request *r);
+/* Whether such a request must fail, now that the mount has the current mode. */
+bool top_directory_denies_waiter(const struct request *r);
 /* Call this when the cluster has answered the request `r` for the attributes. The kernel ignores that answer if another
  * process has got one from memory meanwhile, so the mount must refuse a call that has waited at the permission check. */
 bool top_directory_denies_search(const struct request *r);
