@@ -284,10 +284,24 @@ static void check_waiting_calls(struct diagnosis *d, const struct mount_facts *m
 		advise_reconnecting(d);
 }
 
+static void report_missing_top(struct diagnosis *d, const struct mount_facts *m)
+{
+	report_add(
+	        d->report, FINDING_PROBLEM,
+	        "%s shows no files, because the directory of its subdir= or the point of its at= "
+	        "no longer exists",
+	        m->path);
+	advise_host_command(
+	        d, SHELL_LINE("raftctl", "mount", "remove", m->path),
+	        "if you still need the mount, then restore its directory, and add it again");
+}
+
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	if (m->status.is_cut_off)
 		report_cut_off_mount(d, m);
+	else if (m->lacks_top_directory)
+		report_missing_top(d, m);
 	else
 		report_add(d->report, FINDING_OK, "%s is responding", m->path);
 	check_waiting_calls(d, m);
@@ -342,6 +356,8 @@ static void check_mount(struct diagnosis *d, const struct mount_facts *m)
 		report_add(d->report, FINDING_SKIPPED, "%s: %s", m->path, rfs_strerror(m->code));
 	} else if (is_unmounted(m) || m->code == -ENOTCONN || m->code == -ECONNABORTED) {
 		report_ended_mount(d, m);
+	} else if (m->code == -ESTALE && find_further(d->facts, m) != NULL) {
+		report_missing_top(d, m); /* it was deleted while the mount ran */
 	} else if (m->is_held_up) {
 		report_add(
 		        d->report, FINDING_WARNING,

@@ -93,6 +93,8 @@ struct mount_facts {
 	/* `raftctl init`, `join` or `mount add` has set this mount up, so it is restarted automatically. */
 	bool is_of_host;
 	struct unit_facts unit; /* valid only if `is_of_host`, and systemd runs the mount */
+	/* The mount responds, but the cluster lacks the directory of its subdir=, or the point of its at=. */
+	bool lacks_top_directory;
 	bool is_in_fstab;
 	bool is_held_up; /* raftfs responds, but the kernel holds the lookup of .raft back */
 	long pid;        /* the pid of raftfs if the mount hangs; 0 if it is not known */

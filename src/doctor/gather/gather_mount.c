@@ -17,6 +17,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
 #include "../../client/health/tolerance.h"
+#include "../../host/state/host_mount_point.h"
 #include "../../host/state/host_saved_copies.h"
 #include "../../model/mount_xattr.h"
 #include "../../base/process/probe.h"
@@ -120,6 +121,12 @@ static void read_status(const struct facts *f, struct mount_facts *m, uint64_t t
 	if (m->code == 0)
 		(void)probe_run(m->path, m->hidden_files, sizeof(m->hidden_files), timeout_ms,
 		                probe_hidden_files);
+	if (m->code == 0 && m->is_of_host && !m->status.is_cut_off &&
+	    host_find_further(&f->host, m->path) != NULL) {
+		const int rc = host_try_listing(m->path, timeout_ms);
+
+		m->lacks_top_directory = rc == -ENOENT || rc == -ESTALE;
+	}
 	m->is_held_up = m->code == -ETIMEDOUT && probe_run(m->path, &m->pid, sizeof(m->pid),
 	                                                   ATTRIBUTE_MS, probe_attribute) == 0;
 	if (m->code == -ETIMEDOUT &&

@@ -297,6 +297,19 @@ int host_remove_mount(struct host *h, const char *given, struct rfs_err *err)
 
 /* ---- adding ---- */
 
+/* A user other than root may lack the permission for the top directory, and still use the mount. */
+static int check_top_directory(const struct host *h, const struct further_mount *m,
+                               struct rfs_err *err)
+{
+	const int rc = host_try_listing(m->path, h->timeout_ms);
+
+	if (rc == 0 || (rc == -EACCES && geteuid() != 0))
+		return 0;
+	return rfs_err_set(err, rc == -ETIMEDOUT ? RFS_ENOQUORUM : -EIO,
+	                   "cannot mount -o %s: the directory or the point is not available: %s",
+	                   m->options, rfs_strerror(rc));
+}
+
 static int start_mount(const struct host *h, const char *path, struct rfs_err *err)
 {
 	const struct further_mount *m = host_find_further(h, path);
@@ -310,7 +323,7 @@ static int start_mount(const struct host *h, const char *path, struct rfs_err *e
 	    host_control_mount(h, RUNNER_START, path, err) != 0)
 		return err->code;
 	if (host_await_mount(h, path, needs_leader, err) == 0)
-		return 0;
+		return needs_leader ? check_top_directory(h, m, err) : 0;
 	if (h->foreground && err->code == -EIO)
 		return rfs_err_prefix(err, "cannot mount; the output of '%s --foreground' says why",
 		                      host_origin_command(h).text);

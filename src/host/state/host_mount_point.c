@@ -2,6 +2,7 @@
  * directory, and would take the write for replicated. So the directory is made immutable. */
 #include "host_mount_point.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -81,6 +82,25 @@ bool host_mount_is_fresh(const char *path)
 	       strstr(text, "\nconnected: yes\n") != NULL &&
 	       strstr(text, "\nleader: none\n") == NULL &&
 	       (strstr(text, "\nstale: ") == NULL || strstr(text, "\nreads: local\n") != NULL);
+}
+
+static int begin_listing(const void *mount, void *unused)
+{
+	DIR *dir = opendir(mount);
+	int rc;
+
+	(void)unused;
+	if (dir == NULL)
+		return -errno;
+	errno = 0;
+	rc = readdir(dir) != NULL ? 0 : -errno;
+	(void)closedir(dir);
+	return rc;
+}
+
+int host_try_listing(const char *path, uint64_t timeout_ms)
+{
+	return probe_run(path, &(char){0}, 1, timeout_ms, begin_listing);
 }
 
 /* ---- mounts ---- */

@@ -1,4 +1,4 @@
-/* The local directories on which the mounts of a host are mounted. None of these functions waits for the cluster. */
+/* The local directories on which the mounts of a host are mounted. These functions have time limits. */
 #ifndef RFS_HOST_STATE_HOST_MOUNT_POINT_H
 #define RFS_HOST_STATE_HOST_MOUNT_POINT_H
 
@@ -29,6 +29,9 @@ int host_probe_mount(const char *path);
 int host_read_mount_status(const char *path, const char *key, char value[HOST_STATUS_VALUE_BYTES]);
 /* Whether the mount reaches a leader, and so neither waits nor serves stale reads. */
 bool host_mount_is_fresh(const char *path);
+/* Begin to list the top directory of the mount, which needs the cluster. Returns 0 or -errno. A service stays mounted
+ * if the directory of its subdir= or the point of its at= is missing, and this call then fails. */
+int host_try_listing(const char *path, uint64_t timeout_ms);
 /* Unmount the mounts at `path` whose raftfs process has died. */
 void host_detach_dead_mount(const char *path);
 

@@ -180,6 +180,8 @@ def test_upgrade_replaces_every_mount_and_doctor_checks_each(env):
 
         doctor = Doctor(env, a.toml)
         doctor.finds(f"ok mount: {work} is responding", f"ok mount: {gone} is responding")
+        (a / "app").rmdir()
+        doctor.finds(f"problem mount: {gone} shows no files.* -> raftctl mount remove {gone}")
         a.stop()
         gone.rmdir()
         gone.write_text("a file instead of the mount point")
