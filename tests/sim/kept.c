@@ -38,7 +38,7 @@ const struct kept_plan kept_plans[] = {
          "answers request $N of client $M with -28;"
          "client $M: worker *: result 0"},
         /* An UNLOCK of an ended session ends after a late refusal. */
-        {"unlock_of_ended_session", 2,
+        {"unlock_of_ended_session", 3,
          "plain,clients=3,workstations=2,founders=1,expire=4,fault_every_us=100000,"
          "short_us=415921",
          "$M: sends request $N (unlock;"
@@ -123,7 +123,7 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a knows a difference from $b, not $b is connected to $a}"},
         /* A node that restarts below its difference notices that it is alone. */
-        {"restart_below_difference", 158,
+        {"restart_below_difference", 167,
          "plain,forge=1,clients=2,flush_entries=100,crash=4,fault_every_us=900000,"
          "run_us=8000000",
          "{$a knows a difference from $b};"
