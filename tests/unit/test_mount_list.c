@@ -281,7 +281,8 @@ static size_t show_metrics(void)
 	buf_clear(&text);
 	facts_put_mount_metrics(&text, &bytes);
 	buf_free(&bytes);
-	for (const char *at = (const char *)text.data; (at = strstr(at, "mount_host=")) != NULL; at++)
+	for (const char *at = (const char *)text.data; (at = strstr(at, "mount_host=")) != NULL;
+	     at++)
 		named++;
 	return named;
 }

@@ -1,4 +1,4 @@
-"""-o ro,read=local: the mount never answers with something older than what it has already read (docs/guide/outages.md)."""
+"""-o ro,read=local: the mount never answers with something older than what it has already read (docs/guide/read-only.md)."""
 
 import fcntl
 import itertools

@@ -39,7 +39,7 @@ def restore_a_follower_with_its_memory(cluster, guest):
     cluster.wait_writes()
     lock_in_guest(cluster)
     guest.power_off()
-    wait_session_ended(cluster)  # as docs/guide/outages.md requires
+    wait_session_ended(cluster)  # as docs/guide/recovery.md requires
     guest.restore(snapshot)
     cluster.wait_writes()
 
