@@ -266,7 +266,8 @@ def test_a_diverged_host_makes_no_daily_backup_of_its_data_and_keeps_it_when_it_
         for host in hosts:
             host.kill()
         check("diverged" in a.ctl("backups", "now", "--timeout", 0.5, code=3), "the daily backup does not name the cause")
-        for host in (b, c, a):
+        b.start_without_majority()
+        for host in (c, a):
             host.start()
         a.ctl("leave", "--yes")
         [kept] = a.data.glob("nodes.left-*/1")
