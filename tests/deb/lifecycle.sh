@@ -40,20 +40,22 @@ has_color 2 blue
 say "all hosts reboot, and one comes up alone"
 invite 1 "raftctl token"
 must 4 "$next --mount-only"
-eventually 4 'grep -rq blue /var/lib/raftfs/saved'
+must 4 '! grep -rq blue /var/lib/raftfs'
+for n in 4 1; do must $n 'raftctl mount add /srv/copy -o ro,read=available'; done
+eventually 4 'grep -rq blue /var/lib/raftfs'
 awk '/^    \[Unit\]/ { on = 1 } on && /^[^ ]/ { exit } on { print substr($0, 5) }' docs/guide/mount.md |
 	sed 's|^ExecStart=.*|ExecStart=/bin/cp /mnt/raft/color /run/color|; /^Restart=/d' >"${roots[1]}/etc/systemd/system/app.service"
 must 1 'systemctl -q enable app'
 for n in 4 3 2 1; do stop $n; done
 for n in 4 1; do
 	start $n
-	within 2000 "a read without a quorum" has_color $n blue
-	must $n 'getfattr --absolute-names -n user.raft.stale /mnt/raft/color'
-	within 2000 "a write without a quorum" must $n '(echo red >/mnt/raft/color) 2>&1 | grep -q "Read-only file system"'
+	eventually $n 'grep -q blue /srv/copy/color'
+	must $n 'getfattr --absolute-names -n user.raft.stale /srv/copy/color'
+	must $n 'timeout 2 cat /mnt/raft/color; [ $? = 124 ]'
 done
-eventually 1 'grep -q blue /run/color'
 start 2
-eventually 1 'echo green >/mnt/raft/color && ! getfattr -n user.raft.stale /mnt/raft/color'
+eventually 1 'grep -q blue /run/color'
+eventually 1 'echo green >/mnt/raft/color && ! getfattr -n user.raft.stale /srv/copy/color'
 eventually 4 'grep -q green /mnt/raft/color'
 must 4 'raftctl leave --yes'
 is_clean 4
