@@ -25,7 +25,7 @@ struct saved_mount {
 	 * yet. */
 	uint64_t root;
 	uint64_t at; /* the point of -o at=; 0: none, or not found yet */
-	bool idmap; /* the kernel allows idmapped mounts */
+	bool idmap;  /* the kernel allows idmapped mounts */
 	/* `mount -o remount` has switched between ro and rw, so the next process may have either option. */
 	bool is_remounted;
 	bool stale; /* The mount has no quorum, and serves stale reads (-o read=available). */

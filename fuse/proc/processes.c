@@ -35,10 +35,10 @@
 #define STATM_CODE_FIELD 3u
 
 /* In /proc/PID/stat, these fields are so many after the name. */
-#define STAT_GROUP_AFTER_NAME 3u
+#define STAT_GROUP_AFTER_NAME          3u
 #define STAT_TERMINAL_GROUP_AFTER_NAME 6u
-#define STAT_FLAGS_AFTER_NAME 7u
-#define PF_FORKNOEXEC         0x40u /* the flag for "forked, but no execve(2) since" */
+#define STAT_FLAGS_AFTER_NAME          7u
+#define PF_FORKNOEXEC                  0x40u /* the flag for "forked, but no execve(2) since" */
 
 /* The system call numbers of read(2) and readv(2) in 32-bit programs for i386 and arm. */
 #define READ_OF_32_BITS  3
@@ -55,8 +55,8 @@
 /* await_system_call() returns this for a thread that is in no system call, such as a worker of io_uring. */
 #define OUTSIDE_CALLS (-2)
 /* It also gets the stack pointer, which follows the six arguments. */
-#define CALL_STACK    6u
-#define CALL_ARGS     7u
+#define CALL_STACK 6u
+#define CALL_ARGS  7u
 
 /* ---- descriptors ---- */
 
@@ -374,7 +374,8 @@ static bool is_in_foreground(pid_t tid)
 {
 	char text[512];
 
-	if (!proc_read_file(tid, "statm", text, sizeof(text)) || number_after(text, STATM_CODE_FIELD) == 0)
+	if (!proc_read_file(tid, "statm", text, sizeof(text)) ||
+	    number_after(text, STATM_CODE_FIELD) == 0)
 		return true;
 	if (!proc_read_file(tid, "stat", text, sizeof(text)))
 		return true;

@@ -563,7 +563,8 @@ void program_begin_serving(struct program *p)
 	p->ready = true;
 	client_on_waiting_calls(p->client, put_waiting_programs, p);
 	report_mount(p);
-	service_begin_serving(&(struct guardian_owner){&p->loop, p->mountpoint, &p->args}, p->mount);
+	service_begin_serving(&(struct guardian_owner){&p->loop, p->mountpoint, &p->args},
+	                      p->mount);
 }
 
 void program_become_ready(struct program *p)

@@ -21,7 +21,13 @@
 #define WAITED_US     1000000u /* no call takes this long in a healthy cluster */
 
 /* Only its own program uses any but the first of these. */
-enum step_path { PATH_OF_FILE, PATH_OF_NOTHING, PATH_OF_TEMPORARY, PATH_OF_DIRECTORY, PATH_OF_SUBDIRECTORY };
+enum step_path {
+	PATH_OF_FILE,
+	PATH_OF_NOTHING,
+	PATH_OF_TEMPORARY,
+	PATH_OF_DIRECTORY,
+	PATH_OF_SUBDIRECTORY
+};
 
 struct update_step {
 	enum syscall_kind call;
@@ -100,7 +106,7 @@ struct updater_process {
 	struct update update;
 	bool has_failed;
 	bool asks_for_nothing; /* its latest path does not exist, so the kernel never knows that name */
-	uint64_t number; /* makes its own paths unique */
+	uint64_t number;       /* makes its own paths unique */
 	char path[SYSCALL_BYTES_MAX], temporary[SYSCALL_BYTES_MAX];
 };
 
@@ -133,7 +139,8 @@ static const char *name_of(enum updated_file file)
 static void put_path(const struct updater_process *up, enum step_path which,
                      char path[SYSCALL_BYTES_MAX])
 {
-	static const char *const endings[] = {[PATH_OF_NOTHING] = ".none", [PATH_OF_TEMPORARY] = "",
+	static const char *const endings[] = {[PATH_OF_NOTHING] = ".none",
+	                                      [PATH_OF_TEMPORARY] = "",
 	                                      [PATH_OF_DIRECTORY] = ".d",
 	                                      [PATH_OF_SUBDIRECTORY] = ".d/x"};
 	const struct updater *u = up->updater;

@@ -107,8 +107,7 @@ static void fill_mount(struct mount *m)
 	m->client->session.id = SESSION;
 	lock_start_own_unlock(m, &unlock, 1000);
 	req_number(progress_of(m->requests)->sent, SESSION);
-	m->client->requests.silence =
-	        (struct silence){.has_answered = true};
+	m->client->requests.silence = (struct silence){.has_answered = true};
 }
 
 static struct buf save_full_mount(void)

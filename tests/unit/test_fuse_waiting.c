@@ -60,9 +60,10 @@ void client_get_info(const struct client *, struct client_info *info)
 
 static void answer_with_directory(uint64_t ino, uint32_t mode)
 {
-	sent.cb(sent.ctx, &(struct fs_result){.index = 1,
-	                                      .has_attr = true,
-	                                      .attr = {.ino = ino, .mode = S_IFDIR | mode, .nlink = 2}});
+	sent.cb(sent.ctx,
+	        &(struct fs_result){.index = 1,
+	                            .has_attr = true,
+	                            .attr = {.ino = ino, .mode = S_IFDIR | mode, .nlink = 2}});
 }
 
 /* ---- libfuse ---- */
@@ -257,8 +258,10 @@ int main(void)
 	tcase_add_test(tc, test_a_first_lookup_is_repeated_and_then_waits_at_the_top_directory);
 	tcase_add_test(tc, test_a_repeated_call_gets_no_second_estale_in_the_next_outage);
 	tcase_add_test(tc, test_a_call_that_will_lock_a_directory_waits_at_the_top_directory);
-	tcase_add_loop_test(tc, test_a_lookup_waits_where_it_is_unless_the_kernel_repeats_the_call, 0, 2);
-	tcase_add_loop_test(tc, test_a_call_that_has_passed_a_remembered_mode_is_checked_again, 0, 2);
+	tcase_add_loop_test(tc, test_a_lookup_waits_where_it_is_unless_the_kernel_repeats_the_call,
+	                    0, 2);
+	tcase_add_loop_test(tc, test_a_call_that_has_passed_a_remembered_mode_is_checked_again, 0,
+	                    2);
 	tcase_add_test(tc, test_calls_wait_for_the_inode_of_the_subdirectory);
 	tcase_add_test(tc, test_systemd_does_not_wait_for_long);
 	tcase_add_test(tc, test_no_call_waits_for_long_while_the_host_shuts_down);

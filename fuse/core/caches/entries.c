@@ -35,8 +35,8 @@ static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
 		request_reply_code(r, EOVERFLOW);
 		return;
 	}
-	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] = (struct last_lookup){
-	        pid, attr->ino, mount_now_ms(m), *attr, .is_removed = false};
+	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] =
+	        (struct last_lookup){pid, attr->ino, mount_now_ms(m), *attr, .is_removed = false};
 	if (i != NULL)
 		i->kernel_size = attr->size;
 	reply_entry(&e, &m->view, attr);

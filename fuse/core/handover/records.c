@@ -59,8 +59,11 @@ static const struct field bytes_list[] = {
 
 #define STRUCT last_lookup
 static const struct field lookup_list[] = {
-        [1] = FIELD_INT(pid),    [2] = FIELD(ino),      [3] = FIELD(at_ms),
-        [4] = FIELD(is_removed), /* 5 is retired */ ATTR_FIELDS(attr),
+        [1] = FIELD_INT(pid),
+        [2] = FIELD(ino),
+        [3] = FIELD(at_ms),
+        [4] = FIELD(is_removed),
+        /* 5 is retired */ ATTR_FIELDS(attr),
 };
 #undef STRUCT
 
@@ -184,10 +187,10 @@ static const struct field lock_list[] = {
 
 #define STRUCT saved_optimistic_lock
 static const struct field optimistic_lock_list[] = {
-        [1] = FIELD(handle),       [2] = FIELD(lock.owner),     [3] = FIELD(lock.bytes),
-        [4] = FIELD_INT(lock.pid), [5] = FIELD(lock.start),     [6] = FIELD(lock.end),
-        [7] = FIELD(lock.version), [8] = FIELD(lock.size),      [9] = FIELD(lock.mtime_ns),
-        [10] = FIELD_STR(copy),    /* 11 is retired */
+        [1] = FIELD(handle),       [2] = FIELD(lock.owner), [3] = FIELD(lock.bytes),
+        [4] = FIELD_INT(lock.pid), [5] = FIELD(lock.start), [6] = FIELD(lock.end),
+        [7] = FIELD(lock.version), [8] = FIELD(lock.size),  [9] = FIELD(lock.mtime_ns),
+        [10] = FIELD_STR(copy), /* 11 is retired */
 };
 #undef STRUCT
 

@@ -384,7 +384,8 @@ int saved_core_load(struct mount *m, const void *state, size_t n, struct reader 
 	if (!resume_check(m, l.requests))
 		return rfs_err_set(err, RFS_ECORRUPT, "the saved state has an invalid request");
 	/* The kernel may have checked a waiting call against a remembered mode. */
-	if (reader_left(&l.requests) > 0 && m->options->check_permission && !mount_reads_available(m))
+	if (reader_left(&l.requests) > 0 && m->options->check_permission &&
+	    !mount_reads_available(m))
 		m->top.state = TOP_UNCHECKED;
 	*requests = l.requests;
 	return client_load(m->client, l.client.p, reader_left(&l.client), err);

@@ -288,7 +288,8 @@ static enum directory_verdict judge_mirror(struct request *r, struct open_direct
 	case MIRROR_QUEUED:
 		if (!depends_on_lock(r, d))
 			break;
-		*deadline_ms = max_u64(*deadline_ms, d->wait_end_ms + r->mount->options->timeout_ms);
+		*deadline_ms =
+		        max_u64(*deadline_ms, d->wait_end_ms + r->mount->options->timeout_ms);
 		return judge_conflict(r, d);
 	case MIRROR_GRANTED:
 		l = r->is_change ? directory_locks_find_granted(r->mount, d) : NULL;

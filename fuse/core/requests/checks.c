@@ -11,7 +11,7 @@
 #include "timeouts.h"
 #include "top_query.h"
 
-#define CHECK_SIGNALS_EVERY_MS 50u   /* FUSE reports only the first signal; /proc shows the others */
+#define CHECK_SIGNALS_EVERY_MS 50u /* FUSE reports only the first signal; /proc shows the others */
 #define NO_SIGNALS_MS          3000u /* must be longer than an election */
 #define AFTER_INTERRUPT_MS     100u
 
@@ -29,8 +29,9 @@ static bool follows_interrupt(const struct request *r)
 {
 	const struct last_interrupt *last = interrupt_slot(r);
 
-	return r->caller > 0 && last->pid == r->caller && r->began_ms - last->at_ms < AFTER_INTERRUPT_MS &&
-	       !progress_has_no_signals(r) && outage_lasts(r->mount);
+	return r->caller > 0 && last->pid == r->caller &&
+	       r->began_ms - last->at_ms < AFTER_INTERRUPT_MS && !progress_has_no_signals(r) &&
+	       outage_lasts(r->mount);
 }
 
 /* End a request if its caller has received a signal that requires this. Any signal ends the wait
@@ -109,7 +110,8 @@ static bool is_caller_stopping(const struct request *r)
 /* End `r` with `code`, unless it is a change that may have been made. */
 static void give_up(struct request *r, int code)
 {
-	const bool is_open = progress_has_sent_change(r) && client_may_have_effect(progress_of(r)->sent);
+	const bool is_open =
+	        progress_has_sent_change(r) && client_may_have_effect(progress_of(r)->sent);
 
 	request_fail(r, is_open ? RFS_EUNKNOWN : code);
 }
@@ -123,8 +125,8 @@ static bool is_overdue_in_queue(struct request *r)
 
 static bool is_stopping_unreported(const struct request *r, uint64_t now)
 {
-	return !r->interrupted && progress_has_no_signals(r) && now - r->began_ms >= NO_SIGNALS_MS &&
-	       is_caller_stopping(r);
+	return !r->interrupted && progress_has_no_signals(r) &&
+	       now - r->began_ms >= NO_SIGNALS_MS && is_caller_stopping(r);
 }
 
 static bool end_if_outage_requires(struct request *r)

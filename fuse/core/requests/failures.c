@@ -99,7 +99,8 @@ static bool must_report(const struct request *r, int code)
 		return false;
 	if (r->loss == LOSS_OF_LOCK) /* failures_note_lost_lock() has reported it */
 		return false;
-	if (r->args.kind == REQUEST_REMEMBERED && code == RFS_ENOQUORUM) /* the caller gets an answer */
+	if (r->args.kind == REQUEST_REMEMBERED &&
+	    code == RFS_ENOQUORUM) /* the caller gets an answer */
 		return false;
 	if (r->args.op.at != 0 && last_error_is_for_past(code))
 		return r->args.kind != REQUEST_QUIET;

@@ -6,7 +6,7 @@
 #include "progress.h"
 
 #define SERVICE_MANAGER_WAITS_MS 3000u /* longer than an election */
-#define LOCAL_NODE_WAIT_MS 250u
+#define LOCAL_NODE_WAIT_MS       250u
 
 bool outage_is_refusal(const struct mount *m)
 {
@@ -56,7 +56,8 @@ static bool is_service_manager(const struct mount *m, pid_t tid)
 /* A service that handles SIGTERM would hold the shutdown up until systemd kills it. */
 static bool is_host_stopping(const struct mount *m)
 {
-	return m->shell->processes->is_host_stopping != NULL && m->shell->processes->is_host_stopping();
+	return m->shell->processes->is_host_stopping != NULL &&
+	       m->shell->processes->is_host_stopping();
 }
 
 /* ---- waiting where the kernel holds no lock ---- */
@@ -73,7 +74,8 @@ static enum call_kind find_movable_call(const struct request *r)
 
 static bool stays_at_top_directory(const struct request *r)
 {
-	const struct repeated_call *call = repeated_calls_find(&r->mount->repeated_calls, r->caller);
+	const struct repeated_call *call =
+	        repeated_calls_find(&r->mount->repeated_calls, r->caller);
 
 	if (r->args.op.ino != FS_ROOT_INO)
 		return false;
@@ -132,7 +134,8 @@ enum outage_verdict outage_judge(struct request *r)
 		p->has_its_place = true;
 		return choose_place(r);
 	}
-	if (has_lasted(r, SERVICE_MANAGER_WAITS_MS) && (is_service_manager(m, r->caller) || is_host_stopping(m)))
+	if (has_lasted(r, SERVICE_MANAGER_WAITS_MS) &&
+	    (is_service_manager(m, r->caller) || is_host_stopping(m)))
 		return OUTAGE_GIVE_UP;
 	return OUTAGE_WAIT;
 }
@@ -142,7 +145,8 @@ void outage_note_end(const struct request *r, int code)
 	struct repeated_calls *all = &r->mount->repeated_calls;
 	struct repeated_call *call = repeated_calls_find(all, r->caller);
 
-	if (call != NULL && outage_has_delayed(r)) /* the host may have been suspended since the last check */
+	if (call != NULL &&
+	    outage_has_delayed(r)) /* the host may have been suspended since the last check */
 		all->last_wait_ms = mount_now_ms(r->mount);
 	if (code == -ERESTART)
 		repeated_calls_add(all, r->caller, mount_now_ms(r->mount))->awaits_step = true;

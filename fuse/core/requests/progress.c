@@ -52,7 +52,8 @@ static void schedule_check(struct request *r, uint64_t ms)
 static void begin_checks(struct request *r)
 {
 	if (progress_of(r)->check_at_ms == 0 && !progress_never_times_out(r))
-		schedule_check(r, r->args.pause_ms != 0 ? r->args.pause_ms : PROGRESS_CHECK_EVERY_MS);
+		schedule_check(r,
+		               r->args.pause_ms != 0 ? r->args.pause_ms : PROGRESS_CHECK_EVERY_MS);
 }
 
 /* Must not reply: libfuse holds the request's mutex. */

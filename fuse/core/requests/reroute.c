@@ -30,7 +30,8 @@ static void reroute_stale_reads(struct mount *m)
 
 	DL_FOREACH (m->requests, r) {
 		const struct progress *p = progress_of(r);
-		const enum available_route was = request_is_stale(r) ? AVAILABLE_SOURCE : AVAILABLE_CLUSTER;
+		const enum available_route was =
+		        request_is_stale(r) ? AVAILABLE_SOURCE : AVAILABLE_CLUSTER;
 
 		if (p->state == REQUEST_SENT && stale_reads_route(r) != was)
 			client_expire(p->sent);

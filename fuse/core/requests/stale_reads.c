@@ -30,7 +30,8 @@ enum available_route stale_reads_route(const struct request *r)
 {
 	if (!mount_reads_available(r->mount) || waits_for_quorum(r))
 		return AVAILABLE_CLUSTER;
-	if (r->mount->stale && r->args.op.kind == FS_OP_LOCK_TEST && r->args.kind != REQUEST_OPTIMISTIC)
+	if (r->mount->stale && r->args.op.kind == FS_OP_LOCK_TEST &&
+	    r->args.kind != REQUEST_OPTIMISTIC)
 		return AVAILABLE_REFUSE;
 	return r->mount->shell->available.route(r->mount, &r->args.op);
 }
@@ -181,7 +182,8 @@ struct fs_result stale_reads_answer(const struct request *r, const struct fs_res
 
 bool stale_reads_has_own_answer(const struct request *r)
 {
-	return stale_reads_answer(r, &(struct fs_result){.err = RFS_ENOQUORUM}).err != RFS_ENOQUORUM;
+	return stale_reads_answer(r, &(struct fs_result){.err = RFS_ENOQUORUM}).err !=
+	       RFS_ENOQUORUM;
 }
 
 /* ---- remembering ---- */

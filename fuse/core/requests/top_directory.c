@@ -16,8 +16,11 @@ static struct fs_attr remembered_attr(const struct mount *m)
 {
 	if (m->top.has_attr)
 		return m->top.attr;
-	return (struct fs_attr){
-	        .ino = FS_ROOT_INO, .mode = S_IFDIR | 0755, .nlink = 2, .uid = m->uid, .gid = m->gid};
+	return (struct fs_attr){.ino = FS_ROOT_INO,
+	                        .mode = S_IFDIR | 0755,
+	                        .nlink = 2,
+	                        .uid = m->uid,
+	                        .gid = m->gid};
 }
 
 void top_directory_note_attr(struct mount *m, const struct fs_attr *attr)
@@ -64,7 +67,8 @@ struct fs_attr top_directory_recall(struct mount *m)
 	/* The stale reads of read=available do not wait for the real mode. */
 	if (mount_reads_available(m) && !m->top.has_attr)
 		attr.mode = S_IFDIR | 0700;
-	if (m->top.state == TOP_CURRENT && m->options->check_permission && !mount_reads_available(m))
+	if (m->top.state == TOP_CURRENT && m->options->check_permission &&
+	    !mount_reads_available(m))
 		m->top.state = TOP_UNCHECKED;
 	return attr;
 }
@@ -97,7 +101,8 @@ static bool is_denied(const struct request *r, unsigned permission)
 		return false;
 	user = (struct local_user){.uid = who.uid, .gid = who.gid};
 	user.has_groups = ask->get_groups != NULL && ask->get_groups(m, r->caller, &user.groups);
-	has_acl = m->options->acl && m->top.acl_len > 0 && acl_get(&acl, m->top.acl, m->top.acl_len) == 0;
+	has_acl = m->options->acl && m->top.acl_len > 0 &&
+	          acl_get(&acl, m->top.acl, m->top.acl_len) == 0;
 	may = local_user_may(&user, &m->top.attr, has_acl ? &acl : NULL, permission);
 	buf_free(&user.groups);
 	return !may;
@@ -107,8 +112,8 @@ bool top_directory_denies_search(const struct request *r)
 {
 	const struct top_directory *top = &r->mount->top;
 
-	return progress_of(r)->has_its_place && (top->has_changed || r->began_ms <= top->changed_ms) &&
-	       is_denied(r, X_OK);
+	return progress_of(r)->has_its_place &&
+	       (top->has_changed || r->began_ms <= top->changed_ms) && is_denied(r, X_OK);
 }
 
 bool top_directory_denies_waiter(const struct request *r)

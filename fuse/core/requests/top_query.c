@@ -48,7 +48,8 @@ static void on_top_acl(void *ctx, const struct fs_result *res)
 /* ENOENT would look like an empty directory. */
 static int explain_bad_top(const struct mount *m, int code)
 {
-	if (m->top.state != TOP_UNKNOWN || m->options->subdir == NULL || (code != -ENOENT && code != -ENOTDIR))
+	if (m->top.state != TOP_UNKNOWN || m->options->subdir == NULL ||
+	    (code != -ENOENT && code != -ENOTDIR))
 		return code;
 	log_error("cannot use -o subdir=%s: %s; calls fail with EIO until that directory exists",
 	          m->options->subdir, rfs_strerror(code));
@@ -139,10 +140,11 @@ void top_query_start(struct mount *m)
 {
 	if (mount_reads_available(m)) /* available/ knows both */
 		return;
-	if ((m->options->subdir != NULL && m->view.root == FS_ROOT_INO) || m->at == MOUNT_AT_UNKNOWN)
+	if ((m->options->subdir != NULL && m->view.root == FS_ROOT_INO) ||
+	    m->at == MOUNT_AT_UNKNOWN)
 		m->top.state = TOP_UNKNOWN;
-	m->top.space_query = client_submit(m->client, &(struct fs_op){.kind = FS_OP_STATFS}, UINT64_MAX,
-	                                   on_first_space, m);
+	m->top.space_query = client_submit(m->client, &(struct fs_op){.kind = FS_OP_STATFS},
+	                                   UINT64_MAX, on_first_space, m);
 }
 
 void top_query_stop(struct mount *m)

@@ -18,7 +18,8 @@ static bool get_program(const struct mount *m, pid_t tid, char name[SOURCE_PROGR
 /* A call may also wait for a lock that another host holds. */
 static bool is_waiting_call(const struct request *r)
 {
-	const bool may_wait_for_holder = progress_is_blocking_lock(r) || r->waits_for == WAIT_DIRECTORY_LOCK;
+	const bool may_wait_for_holder =
+	        progress_is_blocking_lock(r) || r->waits_for == WAIT_DIRECTORY_LOCK;
 
 	return !r->own && outage_has_delayed(r) && (!may_wait_for_holder || outage_lasts(r->mount));
 }

@@ -27,7 +27,8 @@ struct repeated_calls {
 
 /* Returns the thread's entry, which begins now. */
 struct repeated_call *repeated_calls_add(struct repeated_calls *t, pid_t tid, uint64_t now_ms);
-struct repeated_call *repeated_calls_find(const struct repeated_calls *t, pid_t tid); /* NULL: none */
+struct repeated_call *repeated_calls_find(const struct repeated_calls *t,
+                                          pid_t tid); /* NULL: none */
 void repeated_calls_remove(struct repeated_calls *t, pid_t tid);
 /* Call this regularly for each request that waits for a quorum. The time since it began does not age any entry, even if
  * the host was suspended meanwhile. */

@@ -83,10 +83,10 @@ enum request_wait {
 	WAIT_TOP_DIRECTORY,  /* for its inode number or its mode (requests/top_directory.h) */
 	WAIT_SESSION,        /* until the mount knows which locks have survived an outage */
 	WAIT_DIRECTORY_LOCK, /* see directory_locks.h */
-	WAIT_INODE,          /* for other requests of the inode (locks.h, owned.h), or for pages.h */
-	WAIT_TRUNCATION,     /* see truncation.h */
-	WAIT_CHANGES,        /* fsync(2) waits for the earlier changes of its inode */
-	WAIT_PAUSE,          /* see request_args.pause_ms */
+	WAIT_INODE,      /* for other requests of the inode (locks.h, owned.h), or for pages.h */
+	WAIT_TRUNCATION, /* see truncation.h */
+	WAIT_CHANGES,    /* fsync(2) waits for the earlier changes of its inode */
+	WAIT_PAUSE,      /* see request_args.pause_ms */
 };
 
 /* Who answers a request. */
@@ -148,8 +148,8 @@ struct request {
 	struct command_ref command;
 	bool extends_command; /* see commands_note_end() */
 
-	struct request **listed_in;            /* the list in `inode` that contains it; NULL: none */
-	struct request *prev, *next;           /* in mount->requests */
+	struct request **listed_in;  /* the list in `inode` that contains it; NULL: none */
+	struct request *prev, *next; /* in mount->requests */
 	struct request *wait_prev, *wait_next; /* in the queue of `waits_for` */
 	struct request *list_prev, *list_next; /* in *listed_in */
 };

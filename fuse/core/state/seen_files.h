@@ -23,7 +23,7 @@ struct seen_file {
 	/* An inode's attributes, which can be older than `version`. For a name, only `ino` is set; 0: it is absent. */
 	struct fs_attr attr;
 	bool has_attr;
-	UT_hash_handle hh;    /* the entry that has changed least recently is first */
+	UT_hash_handle hh; /* the entry that has changed least recently is first */
 };
 
 /* All zeros is an empty table. */
