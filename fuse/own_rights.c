@@ -28,6 +28,11 @@ bool rights_allow_reading_in(const struct own_rights *rights, struct fs_str path
 	return false;
 }
 
+static bool keeps_copy(const struct client_opts *opts)
+{
+	return opts->tls_dir != NULL && tls_managed_writes_files(opts->tls);
+}
+
 static void on_rights_table(void *ctx, const struct fs_result *res)
 {
 	struct access_table *t = res->err == 0 ? access_decode(res->data, res->data_len) : NULL;
@@ -37,7 +42,7 @@ static void on_rights_table(void *ctx, const struct fs_result *res)
 	const struct client_opts *opts = client_get_opts(q->client);
 
 	q->req = NULL;
-	if (t != NULL && opts->tls_dir != NULL && tls_managed_writes_files(opts->tls))
+	if (t != NULL && keeps_copy(opts))
 		host_files_write_rights(opts->tls_dir, res->data, res->data_len);
 	q->done(q->ctx, t != NULL ? &rights : NULL);
 	free(view);
@@ -58,4 +63,45 @@ void rights_query_cancel(struct rights_query *q)
 	if (q->req != NULL)
 		client_cancel(q->req);
 	q->req = NULL;
+}
+
+/* ---- following ---- */
+
+static void on_rights_copied(void *follower, const struct own_rights *rights)
+{
+	struct rights_follower *f = follower;
+
+	f->has_asked = rights != NULL;
+}
+
+static void on_rights_events(void *follower, const struct wire_events *ev)
+{
+	struct rights_follower *f = follower;
+	bool must_ask = !f->has_asked || ev->lost_to != 0;
+
+	for (size_t i = 0; i < ev->n; i++)
+		must_ask |= ev->events[i].kind == STORE_CHANGE_RIGHTS;
+	f->has_asked = true;
+	if (must_ask && rights_can_limit(f->query.client))
+		rights_query_start(&f->query);
+}
+
+void rights_follower_start(struct rights_follower *f, struct client *c)
+{
+	/* No file has this prefix, and a change of the rules has no path. */
+	const struct client_watch_opts only_rules = {
+	        .prefix = FS_STR(".raft/"), .with_silent = true, .is_background = true};
+
+	if (!rights_can_limit(c) || !keeps_copy(client_get_opts(c)))
+		return;
+	f->query = (struct rights_query){c, UINT64_MAX, on_rights_copied, .ctx = f};
+	f->watch = client_watch(c, &only_rules, on_rights_events, f);
+}
+
+void rights_follower_stop(struct rights_follower *f)
+{
+	if (f->watch != NULL)
+		client_watch_end(f->watch);
+	f->watch = NULL;
+	rights_query_cancel(&f->query);
 }

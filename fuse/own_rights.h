@@ -37,4 +37,15 @@ void rights_query_start(struct rights_query *q);
 /* End the query, if it is running, without calling `done`. */
 void rights_query_cancel(struct rights_query *q);
 
+/* Keeps the host's copy of its access rules current. `raftctl doctor` reads that copy when the cluster refuses the host. */
+struct rights_follower {
+	struct rights_query query;
+	struct client_watch *watch; /* NULL: it is not following */
+	bool has_asked;
+};
+
+/* Does nothing unless the client has such a copy. Borrows `f`, which must be all zeros, until rights_follower_stop(). */
+void rights_follower_start(struct rights_follower *f, struct client *c);
+void rights_follower_stop(struct rights_follower *f);
+
 #endif

@@ -90,6 +90,7 @@ void program_stop(struct program *p, int status)
 		probe_end(p->probe);
 	p->probe = NULL;
 	rights_query_cancel(&p->rights_query);
+	rights_follower_stop(&p->rights_follower);
 	if (p->available != NULL)
 		available_freeze(p->available);
 	stop_next(p);
@@ -561,6 +562,7 @@ void program_begin_serving(struct program *p)
 	if (p->ready)
 		return;
 	p->ready = true;
+	rights_follower_start(&p->rights_follower, p->client);
 	client_on_waiting_calls(p->client, put_waiting_programs, p);
 	report_mount(p);
 	service_begin_serving(&(struct guardian_owner){&p->loop, p->mountpoint, &p->args},

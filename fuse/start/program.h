@@ -55,6 +55,7 @@ struct program {
 	bool (*takes_signal)(struct program *p, int number);
 	struct tls_keeper node_keeper, client_keeper; /* certificates */
 	struct rights_query rights_query;
+	struct rights_follower rights_follower;
 	struct when when; /* the parsed value of -o at= */
 	struct exact_search search;
 	/* Checks whether the new mount responds. It is NULL unless that check is running. */

@@ -154,7 +154,7 @@ static bool check_request(struct request *r, uint64_t now)
 	} else if (is_stopping_unreported(r, now)) {
 		request_fail(r, RFS_EUNKNOWN);
 	} else if (follows_interrupt(r)) {
-		give_up(r, -EINTR);
+		give_up(r, RFS_ENOQUORUM);
 	} else if (!request_is_stale(r) && outage_is_refusal(r->mount)) {
 		give_up(r, -EACCES);
 	} else if (!(r->interrupted && end_if_interrupted(r)) && !end_if_outage_requires(r)) {

@@ -8,7 +8,7 @@
  * because its outcome is unknown, and everything else with EINTR.
  *
  * A program may make further calls before it acts on Ctrl-C, as bash does in `cd`, and Python for its traceback. So the
- * thread's waits also end during the next 0.1 s. */
+ * thread's waits also end during the next 0.1 s. They end like a timeout, because libuv repeats a call after EINTR. */
 #ifndef RFS_FUSE_CHECKS_H
 #define RFS_FUSE_CHECKS_H
 

@@ -15,13 +15,23 @@ static bool get_program(const struct mount *m, pid_t tid, char name[SOURCE_PROGR
 	       m->shell->processes->get_name(m, tid, name);
 }
 
+/* The kernel reads ahead in the background, and does not cancel that when the program exits. */
+static bool has_lost_its_caller(const struct request *r)
+{
+	pid_t process, parent;
+
+	return r->args.kind == REQUEST_PAGES && r->caller > 0 &&
+	       !r->mount->shell->processes->get_ids(r->mount, r->caller, &process, &parent);
+}
+
 /* A call may also wait for a lock that another host holds. */
 static bool is_waiting_call(const struct request *r)
 {
 	const bool may_wait_for_holder =
 	        progress_is_blocking_lock(r) || r->waits_for == WAIT_DIRECTORY_LOCK;
 
-	return !r->own && outage_has_delayed(r) && (!may_wait_for_holder || outage_lasts(r->mount));
+	return !r->own && outage_has_delayed(r) && (!may_wait_for_holder || outage_lasts(r->mount)) &&
+	       !has_lost_its_caller(r);
 }
 
 static const char *verb_of(const struct request *r)

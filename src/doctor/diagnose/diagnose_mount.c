@@ -181,8 +181,8 @@ static void check_ignored_option(struct diagnosis *d, const struct mount_facts *
 	report_add(
 	        d->report, FINDING_WARNING,
 	        "%s ignores its stored option %s, which needs ro. Its calls wait in an outage. For "
-	        "reads that continue, use 'raftctl mount add PATH -o ro,%s'",
-	        m->path, option, option);
+	        "reads that continue, use 'raftctl mount add PATH -o ro,read=available'",
+	        m->path, option);
 	advise_removing_option(d, m);
 }
 
