@@ -131,9 +131,12 @@ static bool is_stopping_unreported(const struct request *r, uint64_t now)
 
 static bool end_if_outage_requires(struct request *r)
 {
+	/* After EINTR, a program runs its handler instead of reporting an error. */
+	const bool has_signal = r->interrupted && r->args.kind != REQUEST_REMEMBERED;
+
 	switch (outage_judge(r)) {
 	case OUTAGE_WAIT: return false;
-	case OUTAGE_GIVE_UP: give_up(r, RFS_ENOQUORUM); break;
+	case OUTAGE_GIVE_UP: give_up(r, has_signal ? -EINTR : RFS_ENOQUORUM); break;
 	case OUTAGE_REPEAT_CALL: request_fail(r, -ERESTART); break;
 	}
 	return true;
