@@ -10,6 +10,7 @@
 #include "../open_files/past_inodes.h"
 #include "../requests/request.h"
 #include "../../../src/base/mem.h"
+#include "../../../src/base/minmax.h"
 #include "../../../src/model/object.h"
 
 #define CHECK_MS_MIN 1u
@@ -167,6 +168,31 @@ static uint64_t probe_if_due(struct mount *m, uint64_t now)
 	return UINT64_MAX;
 }
 
+/* A read of pages keeps them locked, and their removal would wait for it. */
+static bool is_reading_pages(const struct mount *m, const struct inode *i)
+{
+	const struct request *r = m->requests;
+
+	while (r != NULL && (r->inode != i || r->args.kind != REQUEST_PAGES))
+		r = r->next;
+	return r != NULL;
+}
+
+/* Pages that nobody can confirm must go, so that the next access waits. The pages of a writable file stay, because
+ * their removal would wait for a write-back. Returns when to call this again. */
+static uint64_t distrust_unchecked_pages(struct mount *m, struct pages *p, uint64_t now)
+{
+	const uint64_t due_ms = p->check_at_ms + PAGES_CHECK_MS_MAX;
+
+	if (!p->is_checking || p->version == 0 || p->is_writable || !options_waits_for_ever(m->options))
+		return UINT64_MAX;
+	if (now < due_ms)
+		return due_ms;
+	if (m->pages.removing == 0 && !is_reading_pages(m, p->inode))
+		start_removing(m, p);
+	return UINT64_MAX;
+}
+
 void pages_check(struct mount *m)
 {
 	uint64_t now = mount_now_ms(m), next = probe_if_due(m, now);
@@ -179,6 +205,7 @@ void pages_check(struct mount *m)
 			start_check(m, p, now);
 		if (!p->is_checking && p->check_at_ms < next)
 			next = p->check_at_ms;
+		next = min_u64(next, distrust_unchecked_pages(m, p, now));
 	}
 	if (m->pages.hold_until_ms != 0 &&
 	    (m->pages.removing == 0 || now >= m->pages.hold_until_ms)) {

@@ -4,6 +4,7 @@
  *     first removes the pages, and then confirms the revocation. The leader acknowledges the change only after that.
  *   - The mount also polls the file's version, less often the longer it stays the same. While the lease covers the
  *     file, the mount's cache answers these polls. Without the lease, the polls detect the changes.
+ *   - If a poll gets no answer, as in an outage, the mount removes the pages of a file that is open only for reading.
  *   - Before a change of the access rules, the leader revokes the lease for all files. The mount then removes all
  *     pages, and gives the kernel no new ones until the change is applied.
  *   - No lease covers an old version of a file in the history. The mount removes its pages when a read fails.

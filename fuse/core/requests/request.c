@@ -344,6 +344,9 @@ static void submit_request(struct request *r, struct fs_op *op)
 	m->n_sent[op->kind % FS_OP_KINDS_END]++;
 	if (progress_of(r)->needs_name)
 		op->flags |= FS_F_NAMED;
+	/* The source of stale reads may lack a recent change, so the cache must keep what programs have read. */
+	if (mount_reads_available(m) && op->kind == FS_OP_READ && op->flags == 0 && op->at == 0)
+		op->flags = FS_F_LEASED;
 	local_ranges_ask_for_right(r, op);
 	sent = client_submit(m->client, op, timeouts_left_ms(r, mount_now_ms(m)), on_result, r);
 	progress_note_sent(r, sent);

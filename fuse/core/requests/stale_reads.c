@@ -122,6 +122,9 @@ static bool answer_contents(const struct request *r, const struct fs_op *op, str
 		*res = cached;
 		return true;
 	}
+	/* A failed listing looks like an empty directory, so it fails only if programs have got a newer one. */
+	if (op->kind == FS_OP_READDIR && res->err == 0 && seen != NULL)
+		return reach_of(res) >= seen->listed_version;
 	return !is_old;
 }
 

@@ -110,6 +110,14 @@ static void note_name(struct seen_files *t, uint64_t object, uint64_t ino, uint6
 	e->attr.ino = ino;
 }
 
+static void note_listing(struct seen_files *t, uint64_t ino, uint64_t index)
+{
+	struct seen_file *e = find_entry(t, object_of_inode(ino));
+
+	if (e != NULL)
+		e->listed_version = max_u64(e->listed_version, min_u64(e->version, index));
+}
+
 void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct fs_result *res)
 {
 	const uint64_t found = res->err == 0 ? res->attr.ino : 0;
@@ -119,6 +127,8 @@ void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct 
 		          found != 0 ? res->attr.version : 0, res->index);
 	if (res->err == 0 && res->has_attr)
 		note_attributes(t, res);
+	if (res->err == 0 && op->kind == FS_OP_READDIR)
+		note_listing(t, op->ino, res->index);
 }
 
 /* ---- a handover ---- */

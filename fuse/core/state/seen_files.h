@@ -23,6 +23,7 @@ struct seen_file {
 	/* An inode's attributes, which can be older than `version`. For a name, only `ino` is set; 0: it is absent. */
 	struct fs_attr attr;
 	bool has_attr;
+	uint64_t listed_version; /* of a directory: `version` at its latest listing */
 	UT_hash_handle hh; /* the entry that has changed least recently is first */
 };
 

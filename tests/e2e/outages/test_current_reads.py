@@ -4,11 +4,12 @@ import fcntl
 import os
 import socket
 import subprocess
+import sys
 
 from caches import wait_cached
 from callers import Console, all_wait, results_of, sqlite
 from handovers import hand_over
-from harness import check, equal, limit
+from harness import check, equal, limit, wait_for
 from outage_site import SHORT_SESSION_MS, OutageSite, append, become, overwrite, read_text, write_once
 from users import ANN, let_in
 
@@ -190,3 +191,17 @@ def test_no_program_notices_that_the_kernel_has_repeated_its_call(env):
         site.end_outage()
         equal(results_of(calls), {**dict.fromkeys(calls), "existing directory": "EEXIST"}, "the calls")
         equal([sorted(os.listdir(site.there / d)) for d in "de"], [["a", "b", "f"], ["f", "socket"]], "the directories")
+
+
+def test_a_read_only_mapping_waits_instead_of_showing_old_pages(env):
+    with OutageSite(env, files={"conf": "old"}) as site:
+        python = Console([sys.executable, "-uic", "import mmap, sys; sys.ps1 = ''"], "print('{}')", cwd="/")
+        python(f"f = open('{site.here / 'conf'}'); pages = mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ)")
+        equal(python("pages[:3]"), "b'old'", "the mapping before the outage")
+        site.begin_outage()
+        with open(site.there / "conf", "r+") as f:
+            f.write("new")
+        wait_for(lambda: not python.begin("pages[:3]").has_answer(1) or not python.result("the read"), 10, "the mapping to wait")
+        site.end_outage()
+        equal(python.result("the read"), "b'new'", "the mapping after the outage")
+        python.end()

@@ -92,3 +92,17 @@ def test_sqlite_queries_the_copy_while_it_waits_in_the_mount_beside_it(env):
         site.end_outage()
         equal(current.result("the query"), "1", "the query that has waited")
         equal((current.end(), stale.end(), other.end()), ("", "", ""), "the last output of sqlite3")
+
+
+def test_a_file_that_was_replaced_and_read_just_before_the_outage_stays_readable(env):
+    with OutageSite(env, files={"app/conf": "old", "app/other": ""}) as site:
+        copy = site.mount_copy()
+        for number in range(5):
+            (site.there / "app/next").write_text(str(number))
+            os.rename(site.there / "app/next", site.there / "app/conf")
+            equal(read_text(copy / "app/conf"), str(number), "a read before the outage")
+        site.hosts.deafen("client", 1)
+        site.cut()
+        wait_stale(copy)
+        equal(site.caller()(read_text, copy / "app/conf"), "4", "a read in the outage")
+        check("other" in site.caller()(os.listdir, copy / "app"), "the directory cannot be listed")
