@@ -184,7 +184,8 @@ static uint64_t distrust_unchecked_pages(struct mount *m, struct pages *p, uint6
 {
 	const uint64_t due_ms = p->check_at_ms + PAGES_CHECK_MS_MAX;
 
-	if (!p->is_checking || p->version == 0 || p->is_writable || !options_waits_for_ever(m->options))
+	if (!p->is_checking || p->version == 0 || p->is_writable ||
+	    !options_waits_for_ever(m->options))
 		return UINT64_MAX;
 	if (now < due_ms)
 		return due_ms;

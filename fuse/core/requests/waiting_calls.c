@@ -30,8 +30,8 @@ static bool is_waiting_call(const struct request *r)
 	const bool may_wait_for_holder =
 	        progress_is_blocking_lock(r) || r->waits_for == WAIT_DIRECTORY_LOCK;
 
-	return !r->own && outage_has_delayed(r) && (!may_wait_for_holder || outage_lasts(r->mount)) &&
-	       !has_lost_its_caller(r);
+	return !r->own && outage_has_delayed(r) &&
+	       (!may_wait_for_holder || outage_lasts(r->mount)) && !has_lost_its_caller(r);
 }
 
 static const char *verb_of(const struct request *r)

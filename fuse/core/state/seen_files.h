@@ -24,7 +24,7 @@ struct seen_file {
 	struct fs_attr attr;
 	bool has_attr;
 	uint64_t listed_version; /* of a directory: `version` at its latest listing */
-	UT_hash_handle hh; /* the entry that has changed least recently is first */
+	UT_hash_handle hh;       /* the entry that has changed least recently is first */
 };
 
 /* All zeros is an empty table. */

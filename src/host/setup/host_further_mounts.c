@@ -202,8 +202,9 @@ static int check_directory(struct cluster *c, const char *key, struct failure *f
 	if (rc == -ENOENT)
 		return failure_set(f, rc, "the cluster has no such directory. Create it first");
 	if (rc == -ENOTDIR || (rc == 0 && !S_ISDIR(attr.mode)))
-		return failure_set(f, -ENOENT,
-		                   "the cluster has no such directory, but a file or a link in its place");
+		return failure_set(
+		        f, -ENOENT,
+		        "the cluster has no such directory, but a file or a link in its place");
 	if (rc != 0)
 		return cluster_explain(c, key, rc, false, f);
 	rc = own_rights_get_for_prefix(c, &rights, shell_format("%s/", key).text, "mount", f);
@@ -234,7 +235,8 @@ static int check_subdir(const struct host *h, const char *options, struct rfs_er
 	rc = check_directory(c, key, &f);
 	host_disconnect(h, c);
 	if (rc != 0)
-		(void)rfs_err_set(err, rc, "-o subdir=%s: %.*s", key, (int)strcspn(f.text, "\n"), f.text);
+		(void)rfs_err_set(err, rc, "-o subdir=%s: %.*s", key, (int)strcspn(f.text, "\n"),
+		                  f.text);
 	if (f.remedy != NULL)
 		rfs_err_add_remedy(err, f.remedy->text);
 	failure_free(&f);
