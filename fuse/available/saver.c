@@ -526,6 +526,11 @@ static void on_root_checked(void *ctx, const struct fs_result *res)
 	struct saver *s = ctx;
 
 	s->root_check = NULL;
+	/* No update can follow the removal of the directory of subdir=, so the copy would keep its old files for ever. */
+	if (res->err == -ESTALE || (res->err == 0 && res->has_attr && res->attr.nlink == 0)) {
+		saver_delete(s);
+		return;
+	}
 	if (res->err == 0 && res->has_attr)
 		want_if_outdated(s, &res->attr);
 	else if (res->err == -EACCES && s->is_full)

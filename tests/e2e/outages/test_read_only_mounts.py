@@ -3,6 +3,8 @@
 import fcntl
 import json
 import os
+import shutil
+from pathlib import Path
 
 from caches import wait_cached
 from callers import all_wait, sqlite
@@ -106,3 +108,13 @@ def test_a_file_that_was_replaced_and_read_just_before_the_outage_stays_readable
         wait_stale(copy)
         equal(site.caller()(read_text, copy / "app/conf"), "4", "a read in the outage")
         check("other" in site.caller()(os.listdir, copy / "app"), "the directory cannot be listed")
+
+
+def test_the_saved_copy_forgets_a_mounted_directory_that_was_removed(env):
+    with OutageSite(env, files={"app/key": "revoked"}) as site:
+        copy = site.mount_copy("subdir=app")
+        site.caller()(shutil.rmtree, site.there / "app")
+        saved = Path(site.directory) / "data-saved"
+        wait_for(lambda: not any(saved.glob("copy*")), 10, "the saved copy to be deleted")
+        site.cut()
+        check(site.caller()(read_text, copy / "key") != "revoked", "a removed file is readable in the outage")
