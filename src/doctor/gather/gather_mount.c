@@ -125,7 +125,7 @@ static void read_status(const struct facts *f, struct mount_facts *m, uint64_t t
 	    host_find_further(&f->host, m->path) != NULL) {
 		const int rc = host_try_listing(m->path, timeout_ms);
 
-		m->lacks_top_directory = rc == -ENOENT || rc == -ESTALE;
+		m->lacks_top_directory = rc == -ENOENT || rc == -ESTALE || rc == -EIO;
 	}
 	m->is_held_up = m->code == -ETIMEDOUT && probe_run(m->path, &m->pid, sizeof(m->pid),
 	                                                   ATTRIBUTE_MS, probe_attribute) == 0;

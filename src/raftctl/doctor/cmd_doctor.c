@@ -75,7 +75,7 @@ static const char details[] =
         "  ports         this host reaches all nodes, and they reach each other\n"
         "  progress      no node that is behind stalls for 2 s\n"
         "  quorum        a majority of the voters works and has a leader\n"
-        "  mount         each mount responds, and reaches a leader; waiting programs, saved copies\n"
+        "  mount         each mount responds and reaches a leader, no program waits, and a saved copy\n"
         "                is complete. Local files that the mount hides cause a warning\n"
         "  backups       the daily backups are on, and succeed\n"
         "  clock         the clocks of this host and of each node differ by at most 2 s. Files\n"
