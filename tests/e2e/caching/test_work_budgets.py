@@ -51,11 +51,15 @@ def test_a_mount_makes_few_system_calls_for_a_redirection_of_a_shell(env):
 
 @limit(60)
 def test_the_mount_of_a_healthy_host_opens_no_new_connections(env):
-    """Each would cost a TLS handshake. The mount also tries the spare address of its node, where nothing listens."""
+    """Each would cost a TLS handshake. A mount with read=available also tries the spare address of its node, where nothing listens."""
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b = cluster.grow("a", "b")
-        wait_for(lambda: "reachable: 2 of 2" in (b / ".raft/status").read_text(), 20, "the mount to reach both nodes")
-        tracer = Proc("strace", ["strace", "-e", "trace=connect", "-p", b.processes()["raftfs"]], env.dir / "strace.log")
+        b.ctl("mount", "add", env.dir / "copy", "-o", "ro,read=available")
+        status = env.dir / "copy/.raft/status"
+        wait_for(lambda: "reachable: 2 of 2" in status.read_text(), 20, "the mount to reach both nodes")
+        pid = re.search(r"^pid: (\d+)", status.read_text(), re.M)[1]
+        equal([m["fallback"] for m in json.loads(b.ctl("status", "--mounts", "--json"))["mounts"]].count("local node"), 1, "the mounts with a source")
+        tracer = Proc("strace", ["strace", "-e", "trace=connect", "-p", pid], env.dir / "strace.log")
         wait_for(lambda: tracer.said().count('"127.82.') >= 12, 20, "three seconds of attempts at the spare address")
         tracer.signal(signal.SIGINT)
         tracer.wait(10, "its end")
