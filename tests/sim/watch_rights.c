@@ -445,8 +445,8 @@ static void check_command(struct sim *s, const struct store_cmd *cmd, const stru
 	/* The client has withdrawn its change, and the stand-in needs no right (take_refusal() in route.c). */
 	if (cmd->op->kind == FS_OP_LOCK_CANCEL && r->op->kind != FS_OP_LOCK_CANCEL) {
 		if (res->err != -ENOENT)
-			sim_fail(s, "the stand-in of %s in entry %llu gets %d", model_subjects[r->user],
-			         ull(index), res->err);
+			sim_fail(s, "the stand-in of %s in entry %llu gets %d",
+			         model_subjects[r->user], ull(index), res->err);
 		return;
 	}
 	check_verdict(s, r, res->err, cmd->origin.is_refused ? r->acknowledged : index - 1,

@@ -58,7 +58,8 @@ def test_the_mount_of_a_healthy_host_opens_no_new_connections(env):
         status = env.dir / "copy/.raft/status"
         wait_for(lambda: "reachable: 2 of 2" in status.read_text(), 20, "the mount to reach both nodes")
         pid = re.search(r"^pid: (\d+)", status.read_text(), re.M)[1]
-        equal([m["fallback"] for m in json.loads(b.ctl("status", "--mounts", "--json"))["mounts"]].count("local node"), 1, "the mounts with a source")
+        sources = [m["fallback"] for m in json.loads(b.ctl("status", "--mounts", "--json"))["mounts"]]
+        equal(sources.count("local node"), 1, "the mounts that read from a node in an outage")
         tracer = Proc("strace", ["strace", "-e", "trace=connect", "-p", pid], env.dir / "strace.log")
         wait_for(lambda: tracer.said().count('"127.82.') >= 12, 20, "three seconds of attempts at the spare address")
         tracer.signal(signal.SIGINT)

@@ -156,7 +156,8 @@ def test_only_a_read_only_mount_has_a_saved_copy_and_serves_it_in_an_outage(env)
 
         with open(two / "key"):
             said = web.ctl("leave", "--dry-run")
-        check(re.search(rf"- {two} is unmounted\n- these programs lose .*pid {os.getpid()}", said), f"leave does not name the program: {said}")
+        check(re.search(rf"- {two} is unmounted\n- these programs lose .*pid {os.getpid()}", said),
+              f"leave does not name the program: {said}")
         web.ctl("leave", "--yes")
         equal(web.proc.wait(30), 0, "exit code of the host")
         equal([path for path in (web.data, web.mount, two, work) if path.exists()], [], "what is left after leave")
