@@ -76,7 +76,8 @@ def test_after_a_lost_session_the_key_is_stored_again_but_not_stolen(env, shared
     wait_for(lambda: not os.listdir(a), 8, "the end of the session")
     new = hold(env, c, key, "new")
     old.signal(signal.SIGCONT)
-    wait_for(lambda: "ended the session" in old.said(), 10, "the old holder to notice")
+    # The answer to its check of the key can arrive before the one to its keep-alive.
+    wait_for(lambda: "ended the session" in old.said() or "has taken the key over" in old.said(), 10, "the old holder to notice")
     equal(c.ctl("get", key).stdout, b"new", "the value while the successor runs")
     new.terminate()
     wait_for(lambda: "is stored again" in old.said(), 10, "the old holder to store the key")
