@@ -98,7 +98,7 @@ int print_error(const struct rfs_err *err, int status);
 
 /* Parse the command line of raftfs or mount.raftfs, and remember it. Errors: see options_parse(). */
 int program_parse_arguments(struct program *p, int argc, char **argv, struct rfs_err *err);
-/* Whether a service or mount(8) has started raftfs, as at boot. Nobody may then see an error, and a failed start would
+/* Whether a service or mount(8) has started raftfs, as at boot. An error may then go unseen, and a failed start would
  * leave an empty directory that programs mistake for the cluster's. */
 bool program_is_unattended(const struct program *p);
 /* Adapt the options to the mount that this process is going to continue. Errors: those of

@@ -178,7 +178,7 @@ static bool is_reading_pages(const struct mount *m, const struct inode *i)
 	return r != NULL;
 }
 
-/* Pages that nobody can confirm must go, so that the next access waits. The pages of a writable file stay, because
+/* Remove the pages if their poll gets no answer, so that the next access waits. The pages of a writable file stay, because
  * their removal would wait for a write-back. Returns when to call this again. */
 static uint64_t distrust_unchecked_pages(struct mount *m, struct pages *p, uint64_t now)
 {

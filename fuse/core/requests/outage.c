@@ -43,7 +43,7 @@ static bool has_lasted(const struct request *r, uint64_t ms)
 	       mount_now_ms(m) - r->began_ms >= ms + client_slack_ms(m->client);
 }
 
-/* While the service manager waits, nobody can stop a service or shut the host down. */
+/* A waiting service manager can neither stop a service nor shut the host down. */
 static bool is_service_manager(const struct mount *m, pid_t tid)
 {
 	const struct mount_processes *ask = m->shell->processes;

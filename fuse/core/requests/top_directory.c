@@ -11,7 +11,7 @@
 
 /* ---- remembering ---- */
 
-/* Everybody can reach .raft/ with these, and nobody gets further before the real mode is known. */
+/* The default mode lets all users reach .raft/. Calls for other names wait for the real mode. */
 static struct fs_attr remembered_attr(const struct mount *m)
 {
 	if (m->top.has_attr)

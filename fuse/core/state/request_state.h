@@ -1,4 +1,4 @@
-/* What a request asks for, and who asks. The folder requests/ alone knows how far a request has got
+/* The operation and the caller of a request. The folder requests/ alone knows how far a request has got
  * (requests/progress.h). */
 #ifndef RFS_FUSE_REQUEST_STATE_H
 #define RFS_FUSE_REQUEST_STATE_H
@@ -89,7 +89,7 @@ enum request_wait {
 	WAIT_PAUSE,      /* see request_args.pause_ms */
 };
 
-/* Who answers a request. */
+/* The source of a request's answer. */
 enum request_source {
 	SOURCE_CLUSTER,
 	SOURCE_CACHE, /* the client's cache, which is current */
@@ -115,7 +115,7 @@ struct request_token {
 	uint64_t lender; /* of a truncation: `unique` of the change whose lock it uses; or 0 */
 };
 
-/* What has gone wrong while a request was unanswered. */
+/* The loss that occurred while a request was unanswered. */
 enum request_loss {
 	LOSS_NONE,
 	LOSS_OF_STATE,      /* the cluster has gone back; see lost_inodes.h */
