@@ -121,6 +121,16 @@ int device_write_reply(struct mount *core, fuse_req_t req, int errnum, const voi
 	return 0;
 }
 
+void device_acknowledge_write(struct mount *core, uint64_t unique, size_t size)
+{
+	struct {
+		struct fuse_out_header head;
+		struct fuse_write_out out;
+	} reply = {{.len = sizeof(reply), .unique = unique}, {.size = (uint32_t)size}};
+
+	(void)device_write_now(linux_mount_of(core), &(struct iovec){&reply, sizeof(reply)}, 1);
+}
+
 /* ---- requests ---- */
 
 /* Returns false if probably no other request is ready. */

@@ -22,6 +22,9 @@ int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m));
 int device_write_reply(struct mount *core, fuse_req_t req, int errnum, const void *body,
                        size_t len);
 
+/* Implements mount_kernel.acknowledge_write. */
+void device_acknowledge_write(struct mount *core, uint64_t unique, size_t size);
+
 /* Stop reading requests. Calls `closed` for each handle; its `data` is `m`. */
 void device_close(struct linux_mount *m, uv_close_cb closed);
 void device_free(struct linux_mount *m);

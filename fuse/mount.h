@@ -64,6 +64,7 @@
  *   top_directory.c    answers for the top directory in an outage; top_query.c asks for it afterwards
  *   stale_reads.c      keeps a stale read from returning an older state than the mount has seen
  *   outage.c           decides where a call waits through an outage; waiting_calls.c names those calls
+ *   acknowledged.c     lets requests wait for a write-back that has got its reply early
  *   failures.c         reports failed requests
  *   usage.c            counts requests for `raftctl top`
  *   timeouts.c         the deadlines of -o timeout=

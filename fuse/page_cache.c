@@ -33,9 +33,9 @@ bool page_cache_prune(int fd, const struct buf *inos)
 	return notify(fd, NOTIFY_PRUNE_CODE, &prune, sizeof(prune), inos->data, inos->len);
 }
 
-void page_cache_remove(int fd, uint64_t ino)
+void page_cache_remove(int fd, uint64_t ino, uint64_t offset, uint64_t len)
 {
-	struct fuse_notify_inval_inode_out inval = {.ino = ino};
+	struct fuse_notify_inval_inode_out inval = {ino, (int64_t)offset, (int64_t)len};
 
 	(void)notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), NULL, 0);
 }

@@ -7,9 +7,9 @@
 #include <stdint.h>
 #include "../src/base/buf.h"
 
-/* Remove all cached pages of the inode. Do not call this in the event loop's thread, because the kernel may need
- * replies from the mount before this returns. */
-void page_cache_remove(int fd, uint64_t ino);
+/* Remove the inode's cached pages in this range. The length 0 means up to the end. Do not call this in the event loop's
+ * thread, because the kernel may need replies from the mount before this returns. */
+void page_cache_remove(int fd, uint64_t ino, uint64_t offset, uint64_t len);
 
 /* Make the file at least `size` bytes long, even while the kernel waits for one of its pages. A
  * shorter file needs no message: the kernel learns that from a short reply to a READ. */

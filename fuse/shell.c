@@ -74,8 +74,10 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 static void remove_pages_work(uv_work_t *work)
 {
 	const struct linux_mount *m = work->data;
+	const struct mount_pages *pages = &m->core.pages;
 
-	page_cache_remove(fuse_session_fd(m->session), m->core.pages.removing);
+	page_cache_remove(fuse_session_fd(m->session), pages->removing, pages->removing_offset,
+	                  pages->removing_len);
 }
 
 static void remove_pages_done(uv_work_t *work, int status)
@@ -125,6 +127,7 @@ const struct mount_shell linux_shell = {
         .set_timer = set_timer,
         .processes = &linux_processes,
         .kernel = {.write_reply = device_write_reply,
+                   .acknowledge_write = device_acknowledge_write,
                    .now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,

@@ -148,6 +148,8 @@ struct mount_kernel {
 	 * messages_end(). Returns 0 or -errno. Only state/send_reply.c calls this. */
 	int (*write_reply)(struct mount *m, struct fuse_req *req, int errnum, const void *body,
 	                   size_t len);
+	/* Reply that the WRITE with the id `unique` has written `size` bytes, but keep its request. */
+	void (*acknowledge_write)(struct mount *m, uint64_t unique, size_t size);
 	/* Returns the time on the clock by which the kernel expires cached names and attributes. This clock may stop
 	 * while other clocks keep running. */
 	uint64_t (*now_ms)(const struct mount *m);
@@ -158,7 +160,7 @@ struct mount_kernel {
 	/* Make the kernel ask for the attributes again, and ignore those of earlier replies. This never blocks. Returns
 	 * false if the kernel does not have the inode. */
 	bool (*expire_attributes)(struct mount *m, uint64_t ino);
-	/* Start removing all cached pages of the inode m->pages.removing, and call pages_note_removed() when that is
+	/* Start removing the cached pages that m->pages.removing names, and call pages_note_removed() when that is
 	 * done. The kernel may need replies from the mount in the meantime. */
 	void (*remove_pages)(struct mount *m);
 	/* Make the kernel believe that a file is at least `size` bytes long. */

@@ -8,6 +8,7 @@
 #include "../open_files/handle.h"
 #include "../state/last_error.h"
 #include "../open_files/past_inodes.h"
+#include "../requests/acknowledged.h"
 #include "../requests/request.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/base/minmax.h"
@@ -21,7 +22,8 @@
 #define PROBE_EVERY_MS 10u
 /* While the access rules are being changed, reads of pages wait, but at most this long. The leader may delay such a
  * change until the cache lease of a dead mount has expired, and this limit is longer than that delay. */
-#define PROBE_MS_MAX 1500u
+#define PROBE_MS_MAX      1500u
+#define WRITE_BACK_MS_MAX 3000u /* longer than an election */
 
 static void wake_up(struct mount *m)
 {
@@ -57,9 +59,56 @@ static void tell_checked_size(struct mount *m, struct pages *p, uint64_t size)
 	p->checked_size = size;
 }
 
+static uint64_t end_of_read(const struct request *r)
+{
+	const uint64_t end = r->args.offset + r->args.size;
+
+	return end + -end % CLEAN_PAGE_BYTES;
+}
+
+/* Returns the first read of the inode's pages that reaches beyond `offset`, or NULL. */
+static const struct request *find_next_read(const struct mount *m, const struct inode *i,
+                                            uint64_t offset)
+{
+	const struct request *first = NULL;
+
+	for (const struct request *r = m->requests; r != NULL; r = r->next) {
+		if (r->inode != i || r->args.kind != REQUEST_PAGES || end_of_read(r) <= offset)
+			continue;
+		if (first == NULL || r->args.offset < first->args.offset)
+			first = r;
+	}
+	return first;
+}
+
+/* An unanswered read keeps its pages locked, and their removal would wait for it. So in an outage, each step ends
+ * before such a read. */
+static void remove_from(struct mount *m, const struct pages *p, uint64_t offset)
+{
+	const struct request *read = p->is_distrusted ? find_next_read(m, p->inode, offset) : NULL;
+
+	while (read != NULL && read->args.offset <= offset) {
+		offset = end_of_read(read);
+		read = find_next_read(m, p->inode, offset);
+	}
+	m->pages.removing = p->inode->ino;
+	m->pages.removing_offset = offset;
+	m->pages.removing_len = read != NULL ? read->args.offset - offset : 0;
+	m->shell->kernel.remove_pages(m);
+}
+
 void pages_note_removed(struct mount *m)
 {
+	const struct inode *i = inode_find(&m->inodes, m->pages.removing);
+	struct pages *p = i != NULL && !m->closing ? i->pages : NULL;
+
 	rfs_check(m->pages.removing != 0);
+	if (p != NULL && m->pages.removing_len != 0) {
+		remove_from(m, p, m->pages.removing_offset + m->pages.removing_len);
+		return;
+	}
+	if (p != NULL && !p->must_remove)
+		p->is_distrusted = false;
 	m->pages.removing = 0;
 	if (!m->closing && mount_is_stopping(m))
 		m->on_request_ended(m);
@@ -72,8 +121,7 @@ static void start_removing(struct mount *m, struct pages *p)
 	rfs_check(m->pages.removing == 0);
 	p->must_remove = false;
 	p->version = 0;
-	m->pages.removing = p->inode->ino;
-	m->shell->kernel.remove_pages(m);
+	remove_from(m, p, 0);
 }
 
 /* ---- polling files for changes ---- */
@@ -168,31 +216,48 @@ static uint64_t probe_if_due(struct mount *m, uint64_t now)
 	return UINT64_MAX;
 }
 
-/* A read of pages keeps them locked, and their removal would wait for it. */
-static bool is_reading_pages(const struct mount *m, const struct inode *i)
-{
-	const struct request *r = m->requests;
+/* ---- outages ---- */
 
-	while (r != NULL && (r->inode != i || r->args.kind != REQUEST_PAGES))
-		r = r->next;
-	return r != NULL;
+static void distrust(struct pages *p)
+{
+	if (!p->is_distrusted)
+		p->is_distrusted = p->must_remove = true;
 }
 
-/* Remove the pages if their poll gets no answer, so that the next access waits. The pages of a writable file stay, because
- * their removal would wait for a write-back. Returns when to call this again. */
-static uint64_t distrust_unchecked_pages(struct mount *m, struct pages *p, uint64_t now)
+/* Remove the pages if their poll gets no answer, so that the next access waits. Returns when to call this again. */
+static uint64_t distrust_unchecked(const struct mount *m, struct pages *p, uint64_t now)
 {
 	const uint64_t due_ms = p->check_at_ms + PAGES_CHECK_MS_MAX;
+	const bool has_pages = p->version != 0 || m->pages.removing == p->inode->ino;
 
-	if (!p->is_checking || p->version == 0 || p->is_writable ||
-	    !options_waits_for_ever(m->options))
-		return UINT64_MAX;
 	if (now < due_ms)
 		return due_ms;
-	if (m->pages.removing == 0 && !is_reading_pages(m, p->inode))
-		start_removing(m, p);
-	return UINT64_MAX;
+	if (has_pages && m->options->read == READ_LINEARIZABLE)
+		distrust(p);
+	return now + PAGES_CHECK_MS_MAX;
 }
+
+/* Polls still get answers if only the disks of a majority hang. */
+static void acknowledge_write_backs(struct mount *m, uint64_t now)
+{
+	for (struct request *r = m->requests; r != NULL; r = r->next) {
+		if (r->args.kind != REQUEST_WRITE_BACK || r->args.is_acknowledged ||
+		    r->inode->pages == NULL)
+			continue;
+		if (now - r->began_ms >= WRITE_BACK_MS_MAX + client_slack_ms(m->client))
+			distrust(r->inode->pages);
+		if (r->inode->pages->is_distrusted)
+			acknowledged_add(r);
+	}
+}
+
+void pages_note_write_back(struct mount *m, const struct inode *i)
+{
+	if (i->pages != NULL && i->pages->is_distrusted)
+		wake_up(m);
+}
+
+/* ---- the timer ---- */
 
 void pages_check(struct mount *m)
 {
@@ -200,14 +265,15 @@ void pages_check(struct mount *m)
 	struct pages *p;
 
 	DL_FOREACH (!mount_is_stopping(m) ? m->pages.all : NULL, p) {
-		if (p->must_remove && m->pages.removing == 0)
-			start_removing(m, p);
 		if (!p->is_checking && now >= p->check_at_ms)
 			start_check(m, p, now);
-		if (!p->is_checking && p->check_at_ms < next)
-			next = p->check_at_ms;
-		next = min_u64(next, distrust_unchecked_pages(m, p, now));
+		next = min_u64(next,
+		               p->is_checking ? distrust_unchecked(m, p, now) : p->check_at_ms);
 	}
+	acknowledge_write_backs(m, now);
+	DL_FOREACH (!mount_is_stopping(m) ? m->pages.all : NULL, p)
+		if (p->must_remove && m->pages.removing == 0)
+			start_removing(m, p);
 	if (m->pages.hold_until_ms != 0 &&
 	    (m->pages.removing == 0 || now >= m->pages.hold_until_ms)) {
 		m->pages.hold_until_ms = 0;

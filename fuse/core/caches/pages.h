@@ -4,7 +4,8 @@
  *     first removes the pages, and then confirms the revocation. The leader acknowledges the change only after that.
  *   - The mount also polls the file's version, less often the longer it stays the same. While the lease covers the
  *     file, the mount's cache answers these polls. Without the lease, the polls detect the changes.
- *   - If a poll gets no answer, as in an outage, the mount removes the pages of a file that is open only for reading.
+ *   - If a poll or a write-back gets no answer, as in an outage, the mount removes the file's pages, so that the next
+ *     access waits. For that, it must acknowledge the write-backs of changed pages early (requests/acknowledged.h).
  *   - Before a change of the access rules, the leader revokes the lease for all files. The mount then removes all
  *     pages, and gives the kernel no new ones until the change is applied.
  *   - No lease covers an old version of a file in the history. The mount removes its pages when a read fails.
@@ -55,6 +56,8 @@ void pages_note_unknown(struct mount *m, struct inode *i);
 /* Call this before a change that the kernel also makes in its own pages. With `len` 0, it concerns the page that
  * `offset` divides, if any. `i` may be NULL. */
 void pages_note_edited(struct inode *i, uint64_t offset, size_t len);
+/* Call this when the kernel begins to write pages back. */
+void pages_note_write_back(struct mount *m, const struct inode *i);
 /* Call this when the kernel has written pages back. `res` is the result of the WRITE with FS_F_MAPPED. */
 void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res);
 /* After a handover: record the pages that the kernel got from the previous raftfs process. Call this

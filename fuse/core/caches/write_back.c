@@ -178,29 +178,53 @@ static void read_stored_pages(fuse_req_t req, struct request_args a)
 	request_start(mount_of(req), req, &a);
 }
 
-void write_back_start(fuse_req_t req, const struct request_args *whole)
+static void start_writing(fuse_req_t req, struct request_args a)
 {
 	const struct mount *m = mount_of(req);
 	const bool was_writing = m->resumed != NULL && m->resumed->op_kind == FS_OP_WRITE;
-	const struct pages *p = whole->file->inode->pages;
+
+	if (!was_writing && !m->closing &&
+	    clean_pages_need_recovery(&a.file->inode->pages->clean_pages, a.offset, a.size))
+		read_stored_pages(req, a);
+	else
+		write_changes(req, a);
+}
+
+static void earlier_write_backs_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err != 0)
+		end_write_back(request_take(r), &r->args, reply_errno_ino(res->err, true));
+	else
+		start_writing(request_take(r), r->args);
+}
+
+void write_back_start(fuse_req_t req, const struct request_args *whole)
+{
+	struct mount *m = mount_of(req);
+	const bool has_begun = m->resumed != NULL && m->resumed->op_kind != FS_OP_NONE;
 	struct request_args a = *whole;
 	struct write_back *w;
 
 	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
 	a.handles_errors = true;
-	if (p == NULL) {
+	a.offset = a.op.write.offset;
+	a.is_acknowledged = m->resumed != NULL && m->resumed->is_acknowledged;
+	if (a.file->inode->pages == NULL) {
 		a.done = whole_done;
-		request_start(mount_of(req), req, &a);
+		request_start(m, req, &a);
 		return;
 	}
 	a.ctx = w = mem_zalloc(sizeof(*w));
-	a.offset = a.op.write.offset;
 	buf_put(&w->dirty, a.op.write.data, a.op.write.data_len);
 	w->write = a.op;
 	w->write.flags |= FS_F_MAPPED;
-	if (!was_writing && !m->closing &&
-	    clean_pages_need_recovery(&p->clean_pages, a.offset, a.size))
-		read_stored_pages(req, a);
-	else
-		write_changes(req, a);
+	pages_note_write_back(m, a.file->inode);
+	if (m->pages.n_acknowledged == 0 || has_begun || m->closing) {
+		start_writing(req, a);
+		return;
+	}
+	/* An earlier write-back of the same page has yet to update its clean copy. */
+	a.op = (struct fs_op){.kind = FS_OP_NONE};
+	a.done = earlier_write_backs_done;
+	request_start(m, req, &a);
 }

@@ -225,6 +225,7 @@ static const struct fields by_kind[] = {
         [RECORD_REQUESTS] = BYTES_FIELDS,
         [RECORD_CLIENT] = BYTES_FIELDS,
         [RECORD_NEEDS_1_3] = BYTES_FIELDS,
+        [RECORD_NEEDS_2_0] = BYTES_FIELDS,
         [RECORD_TIMED_REPLY] = FIELDS(timed_reply_list, struct timed_reply),
         [RECORD_OPTIMISTIC_LOCK] = FIELDS(optimistic_lock_list, struct saved_optimistic_lock),
 };

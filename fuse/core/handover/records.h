@@ -46,6 +46,8 @@ enum record_kind {
 	RECORD_OPTIMISTIC_LOCK = 23, /* struct saved_optimistic_lock */
 	/* No bytes. Each state has this record, so that releases before 1.3.0 refuse the state. */
 	RECORD_NEEDS_1_3 = 24,
+	/* No bytes. The state has what 1.3.0 would lose: a write-back that was acknowledged early. */
+	RECORD_NEEDS_2_0 = 25,
 };
 
 struct saved_bytes {

@@ -38,6 +38,7 @@ static const struct field request_list[] = {
         [23] = FIELD(waited_ms),
         [24] = FIELD(needs_name),
         [25] = FIELD(is_repetition),
+        [26] = FIELD(is_acknowledged),
 };
 #undef STRUCT
 
@@ -86,12 +87,18 @@ static void save_own_request(struct buf *out, const struct request *r)
 	buf_free(&op);
 }
 
-static void save_requests(const struct mount *m, bool with_sent_change, struct buf *out)
+/* The new process must know of these requests before it starts those that may depend on them. */
+static bool goes_first(const struct request *r)
+{
+	return has_sent_change(r) || (r->args.is_acknowledged && r->waits_for != WAIT_WRITE_BACK);
+}
+
+static void save_requests(const struct mount *m, bool first, struct buf *out)
 {
 	const struct request *r;
 
 	DL_FOREACH (m->requests, r) {
-		if (!must_move(r) || has_sent_change(r) != with_sent_change)
+		if (!must_move(r) || goes_first(r) != first)
 			continue;
 		if (r->own)
 			save_own_request(out, r);

@@ -128,6 +128,8 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
 		save_inode(m, i, out);
 	put_record(out, RECORD_NEEDS_1_3, &(struct saved_bytes){0});
+	if (m->pages.n_acknowledged > 0)
+		put_record(out, RECORD_NEEDS_2_0, &(struct saved_bytes){});
 	resume_save(m, &part);
 	put_bytes(out, RECORD_REQUESTS, part.data, part.len);
 	buf_clear(&part);
@@ -326,7 +328,8 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 	case RECORD_OPTIMISTIC_LOCK: return load_optimistic_lock(l, r->optimistic_lock);
 	case RECORD_PAGES: return load_pages(l, &r->pages);
 	case RECORD_CLEAN_PAGE: return load_clean_page(l, bytes);
-	case RECORD_NEEDS_1_3: break;
+	case RECORD_NEEDS_1_3:
+	case RECORD_NEEDS_2_0: break;
 	case RECORD_REQUESTS: l->requests = reader_of(bytes->p, bytes->len); break;
 	case RECORD_CLIENT:
 		l->client = reader_of(bytes->p, bytes->len);

@@ -17,6 +17,7 @@ struct pages {
 	bool was_read;
 	bool must_remove;
 	bool is_checking;
+	bool is_distrusted;  /* the cluster does not answer, so the pages are being removed */
 	uint64_t revoked_ms; /* When the leader last revoked the cache lease for this inode. */
 	uint64_t check_at_ms, check_every_ms;
 	uint64_t checked_size; /* the file's size at the last check */

@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "../open_files/commands.h"
 #include "../caches/entries.h"
+#include "../requests/acknowledged.h"
 #include "../requests/failures.h"
 #include "../open_files/handle.h"
 #include "../open_files/in_use.h"
@@ -242,14 +243,35 @@ void files_drop_all(struct mount *m)
 		file_free_plain(m, m->plain_files);
 }
 
-/* Also for directories. */
-void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+static bool may_have_unwritten_pages(const struct mount *m, const struct file *f)
 {
-	struct file *f = file_find(mount_of(req), fi->fh);
+	return (f->flags & O_ACCMODE) == O_RDWR && acknowledged_has_inode(m, f->inode);
+}
 
-	(void)ino;
+static void write_backs_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err != 0) {
+		request_start(r->mount, request_take(r), &r->args);
+		return;
+	}
+	file_release(r->mount, r->args.file);
+	request_reply_code(r, 0);
+}
+
+/* Also for directories. The kernel releases a file as soon as its write-backs have their replies, but an acknowledged
+ * one still needs the file. */
+void op_release(fuse_req_t req, fuse_ino_t, struct fuse_file_info *fi)
+{
+	struct mount *m = mount_of(req);
+	struct file *f = file_find(m, fi->fh);
+
+	if (f != NULL && may_have_unwritten_pages(m, f)) {
+		request_start(m, req,
+		              &(struct request_args){.kind = REQUEST_QUIET, .done = write_backs_done, .handles_errors = true, .file = f});
+		return;
+	}
 	if (f != NULL)
-		file_release(mount_of(req), f);
+		file_release(m, f);
 	(void)send_reply_err(req, 0);
 }
 
@@ -378,7 +400,8 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		(void)send_reply_err(req, 0);
 	else if (m->resumed != NULL && m->resumed->op_kind == FS_OP_UNLOCK)
 		lock_end_process(m, req, a.file, a.lock_owner, (int)m->resumed->close_errno);
-	else if (m->resumed == NULL && !truncation_note_close(m, a.file, fuse_req_ctx(req)->pid))
+	else if (m->resumed == NULL && !truncation_note_close(m, a.file, fuse_req_ctx(req)->pid) &&
+	         !may_have_unwritten_pages(m, a.file))
 		lock_end_process(m, req, a.file, a.lock_owner, 0);
 	else
 		request_start(m, req, &a);

@@ -2,9 +2,7 @@
 #include "checks.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <utlist.h>
-#include "../open_files/handle.h"
 #include "outage.h"
 #include "progress.h"
 #include "request.h"
@@ -29,9 +27,10 @@ static bool follows_interrupt(const struct request *r)
 {
 	const struct last_interrupt *last = interrupt_slot(r);
 
+	if (progress_has_no_signals(r) || r->args.kind == REQUEST_WRITE_BACK)
+		return false;
 	return r->caller > 0 && last->pid == r->caller &&
-	       r->began_ms - last->at_ms < AFTER_INTERRUPT_MS && !progress_has_no_signals(r) &&
-	       outage_lasts(r->mount);
+	       r->began_ms - last->at_ms < AFTER_INTERRUPT_MS && outage_lasts(r->mount);
 }
 
 /* End a request if its caller has received a signal that requires this. Any signal ends the wait
@@ -59,52 +58,14 @@ static bool end_if_interrupted(struct request *r)
 	return false;
 }
 
-static bool is_stopping(const struct mount *m, pid_t tid)
-{
-	enum caller_signals signals = read_signals(m, tid);
-
-	return signals == CALLER_STOPS || signals == CALLER_KILLED;
-}
-
-static bool is_caller_a_writer(const struct request *r)
-{
-	const struct file *f = r->inode->files;
-
-	while (f != NULL && ((f->flags & O_ACCMODE) == O_RDONLY ||
-	                     file_is_held_by(r->mount, f, r->caller) != PROCESS_YES))
-		f = f->next;
-	return f != NULL;
-}
-
-/* Any process can make the kernel write a page back, and a failure drops the changes of all writers. So the wait ends
- * early only if a signal ends the writer that has caused it, or all writers. An ordinary exit waits. */
-static bool are_writers_stopping(const struct request *r)
-{
-	bool has_stopping = is_stopping(r->mount, r->caller);
-	const struct file *f;
-
-	if (has_stopping && is_caller_a_writer(r))
-		return true;
-
-	DL_FOREACH (r->inode->files, f) {
-		if ((f->flags & O_ACCMODE) == O_RDONLY)
-			continue;
-		if (is_stopping(r->mount, f->pid))
-			has_stopping = true;
-		else if (read_signals(r->mount, f->pid) != CALLER_UNKNOWN)
-			return false;
-	}
-	return has_stopping;
-}
-
 /* Whether the process that waits for `r` is about to end, although the kernel sends no interrupt. */
 static bool is_caller_stopping(const struct request *r)
 {
 	const struct mount *m = r->mount;
+	const enum caller_signals signals = read_signals(m, r->caller);
 
-	if (r->args.kind == REQUEST_WRITE_BACK && r->inode != NULL)
-		return are_writers_stopping(r);
-	return is_stopping(m, r->caller) || m->shell->processes->is_exiting(m, r->caller);
+	return signals == CALLER_STOPS || signals == CALLER_KILLED ||
+	       m->shell->processes->is_exiting(m, r->caller);
 }
 
 /* End `r` with `code`, unless it is a change that may have been made. */

@@ -16,7 +16,7 @@ bool progress_never_times_out(const struct request *r)
 
 bool progress_has_no_signals(const struct request *r)
 {
-	return !r->own && (r->args.kind == REQUEST_CLOSE || r->args.kind == REQUEST_WRITE_BACK);
+	return !r->own && r->args.kind == REQUEST_CLOSE;
 }
 
 void progress_keep_op(struct request *r, const struct fs_op *op)
@@ -93,6 +93,7 @@ static struct request **queue_of(const struct request *r)
 	switch (r->waits_for) {
 	case WAIT_TOP_DIRECTORY: return &r->mount->top.waiters;
 	case WAIT_SESSION: return &r->mount->session_waiters;
+	case WAIT_WRITE_BACK: return &r->mount->pages.waiters;
 	case WAIT_DIRECTORY_LOCK: return &r->mount->directories.waiters;
 	case WAIT_INODE: return &r->inode->waiters;
 	case WAIT_TRUNCATION: return &r->inode->truncation_waiters;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "acknowledged.h"
 #include "../open_files/commands.h"
 #include "../locks/directory_locks.h"
 #include "failures.h"
@@ -154,6 +155,7 @@ static void leave_lists(struct request *r)
 {
 	DL_DELETE(r->mount->requests, r);
 	progress_note_end(r);
+	r->mount->pages.n_acknowledged -= r->args.is_acknowledged;
 	if (r->inode == NULL)
 		return;
 	if (r->listed_in != NULL)
@@ -178,6 +180,7 @@ void request_end(struct request *r, const struct fs_result *res)
 	struct file *f = r->args.file;
 	const bool truncates = r->truncates == TRUNCATES_ITSELF;
 	const bool was_alone = r->args.kind == REQUEST_TRUNCATION;
+	const bool was_acknowledged = r->args.is_acknowledged;
 	const uint64_t lender = r->token.lender;
 	struct fs_result shown = *res;
 	int code;
@@ -238,6 +241,8 @@ void request_end(struct request *r, const struct fs_result *res)
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
 	}
+	if (was_acknowledged)
+		requests_resume_queue(m, &m->pages.waiters);
 	if (mount_is_stopping(m))
 		m->on_request_ended(m);
 }
@@ -537,6 +542,10 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 	const struct fs_result ok = {0};
 	struct file *truncate_first;
 
+	if (acknowledged_holds_back(r)) {
+		progress_wait(r, op, WAIT_WRITE_BACK);
+		return;
+	}
 	if (stop_at_directory_lock(r, op))
 		return;
 	if ((locks_must_wait(r) || owned_must_wait(r) || waits_for_probe(r)) &&
@@ -589,6 +598,7 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 		memcpy(r->name, places[0].name.p, places[0].name.len);
 	timeouts_set_deadline(r);
 	DL_APPEND(m->requests, r);
+	m->pages.n_acknowledged += a->is_acknowledged;
 	return r;
 }
 
@@ -628,6 +638,7 @@ struct saved_request request_describe(const struct request *r)
 	        .command = r->command,
 	        .extends_command = r->extends_command,
 	        .needs_name = progress_of(r)->needs_name,
+	        .is_acknowledged = r->args.is_acknowledged,
 	        .is_repetition = call != NULL && call->awaits_step,
 	};
 }

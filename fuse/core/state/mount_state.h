@@ -106,7 +106,10 @@ struct last_lock {
 struct mount_pages {
 	struct pages *all;
 	uint64_t removing;      /* the inode whose pages the shell removes now; 0: none */
+	uint64_t removing_offset, removing_len; /* which of them; the length 0 means up to the end */
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
+	unsigned n_acknowledged; /* write-backs; see requests/acknowledged.h */
+	struct request *waiters; /* see WAIT_WRITE_BACK */
 	struct clean_copies *clean_copies; /* NULL while `all` is empty */
 	/* When the leader revoked all objects; 0: the change that needed this has been applied. */
 	uint64_t all_revoked_ms;

@@ -20,7 +20,7 @@ enum request_kind {
 	REQUEST_FSYNC,
 	/* The caller waits in close(2). The kernel reports no signals there, not even SIGKILL. */
 	REQUEST_CLOSE,
-	/* The kernel writes back pages of a shared mapping. It reports no signals meanwhile. */
+	/* The kernel writes back `size` bytes of a shared mapping at `offset`. It reports no signals meanwhile. */
 	REQUEST_WRITE_BACK,
 	/* The kernel reads pages for its cache. This waits while mount_pages.all_revoked_ms is set. */
 	REQUEST_PAGES,
@@ -56,6 +56,7 @@ struct request_args {
 	bool handles_errors;  /* `done` is also called if the request has failed */
 	bool moves_directory; /* a rename that may concern a directory; see kernel_cache.c */
 	bool skips_cache;     /* the answer must come from a node */
+	bool is_acknowledged; /* see requests/acknowledged.h */
 	struct file *file;    /* the open file that the request uses; NULL: none */
 	uint64_t ino;         /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner;  /* kernel's id of the process whose locks protect the change; or 0 */
@@ -82,6 +83,7 @@ enum request_wait {
 	WAIT_NONE,
 	WAIT_TOP_DIRECTORY,  /* for its inode number or its mode (requests/top_directory.h) */
 	WAIT_SESSION,        /* until the mount knows which locks have survived an outage */
+	WAIT_WRITE_BACK,     /* see requests/acknowledged.h */
 	WAIT_DIRECTORY_LOCK, /* see directory_locks.h */
 	WAIT_INODE,      /* for other requests of the inode (locks.h, owned.h), or for pages.h */
 	WAIT_TRUNCATION, /* see truncation.h */
@@ -184,6 +186,7 @@ struct saved_request {
 	struct command_ref command;
 	bool extends_command;
 	bool needs_name;
+	bool is_acknowledged;
 	bool is_repetition; /* see repeated_call.awaits_step */
 };
 

@@ -6,14 +6,15 @@ import os
 import time
 
 from callers import all_wait, results_of
+from handovers import hand_over
 from harness import LIBC, check, equal, limit, wait_for
-from outage_site import SHORT_SESSION_MS, OutageSite, checked, wait_outage
+from outage_site import SHORT_SESSION_MS, OutageSite, checked, read_text
 from saved_copies import status
 
 MS_SYNC, SYNC_FILE_RANGE_WRITE = 4, 2
 SIZE = 4 * mmap.PAGESIZE
 MAPPABLE = "mmap=*.map"  # for kernels before Linux 6.6
-SIGNAL_CHECK_SECONDS = 3  # after this time, the mount checks whether anybody still wants a write-back
+SIGNAL_CHECK_SECONDS = 3  # after this time, the mount lets an exiting program leave close(2)
 FILES = {f"{call}.map": "old".ljust(SIZE) for call in ("fsync", "msync", "close", "close-after-dup")}
 
 
@@ -53,10 +54,8 @@ def change_mappings_in_a_cut(site):
     for name, app in apps.items():
         app.fd = app(os.open, site.here / name, os.O_RDWR)
         app.address = app(map_shared, app.fd)
-    site.cut()
-    for app in apps.values():
         app(store, app.address, b"new")
-    wait_outage(site.here)
+    site.begin_outage()
     return apps
 
 
@@ -125,11 +124,90 @@ def test_changes_of_a_mapping_survive_the_exit_of_their_program(env):
     with OutageSite(env, MAPPABLE, files={"f.map": "old".ljust(SIZE)}) as site:
         app = site.caller()
         address = app(map_shared, app(os.open, site.here / "f.map", os.O_RDWR))
-        site.begin_outage()
         app(store, address, b"new")
+        site.begin_outage()
         app.begin(os._exit, 0)
         wait_for(lambda: "waiting_call" in status(site.here), 10, "the write-back to wait", every=0.1)
         time.sleep(SIGNAL_CHECK_SECONDS)
         site.end_outage()
         equal(app.exit_code("the program"), 0, "the exit code")
         equal((site.there / "f.map").read_text().strip(), "new", "the file")
+
+
+# ---- the pages of a file that is open for writing ----
+
+def load(address):
+    return ctypes.string_at(address, 3)
+
+
+def send_page(fd, offset):
+    """Read through the page cache."""
+    source, target = os.pipe()
+    os.sendfile(target, fd, offset, 3)
+    return os.read(source, 3)
+
+
+def map_without_reading(fd, size):
+    LIBC.mmap.restype = ctypes.c_ssize_t
+    address = checked(LIBC.mmap(None, ctypes.c_size_t(size), mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_SHARED, fd, ctypes.c_long(0)))
+    checked(LIBC.madvise(ctypes.c_void_p(address), ctypes.c_size_t(size), mmap.MADV_RANDOM))
+    return address
+
+
+def mapper(site, size=SIZE):
+    app = site.caller()
+    app.fd = app(os.open, site.here / "f.map", os.O_RDWR)
+    app.address = app(map_without_reading, app.fd, size)
+    return app
+
+
+def write_there(site, offset, data):
+    with open(site.there / "f.map", "r+b") as f:
+        os.pwrite(f.fileno(), data, offset)
+
+
+def wait_until_it_waits(app, *call):
+    wait_for(lambda: not app.begin(*call).has_answer(1) or not app.result("the read"), 10, f"{call[0].__name__} to wait")
+
+
+@limit(90)
+def test_a_writable_mapping_waits_instead_of_showing_old_pages(env):
+    """The first page is changed, and the kernel cannot remove it without a write-back. A read of the second page waits."""
+    with OutageSite(env, MAPPABLE, files={"f.map": "old".ljust(mmap.PAGESIZE) * 4}) as site:
+        writer, stuck, sender = mapper(site), mapper(site), mapper(site)
+        equal(writer(load, writer.address + 2 * mmap.PAGESIZE), b"old", "the mapping before the outage")
+        equal(sender(send_page, sender.fd, 3 * mmap.PAGESIZE), b"old", "sendfile before the outage")
+        writer(store, writer.address, b"own")
+        site.cut()
+        write_there(site, 2 * mmap.PAGESIZE, b"new".ljust(mmap.PAGESIZE) * 2)
+        stuck.begin(load, stuck.address + mmap.PAGESIZE)
+        wait_until_it_waits(writer, load, writer.address + 2 * mmap.PAGESIZE)
+        wait_until_it_waits(sender, send_page, sender.fd, 3 * mmap.PAGESIZE)
+        site.end_outage()
+        equal(results_of({"writer": writer, "stuck": stuck, "sender": sender}), {"writer": b"new", "stuck": b"old", "sender": b"new"},
+              "the reads after the outage")
+        equal(writer(load, writer.address), b"own", "the changed page")
+        equal((site.there / "f.map").read_bytes()[:3], b"own", "the changed page on the other host")
+
+
+def unmap(address):
+    checked(LIBC.munmap(ctypes.c_void_p(address), ctypes.c_size_t(SIZE)))
+
+
+@limit(90)
+def test_a_killed_writer_ends_at_once_and_its_pages_arrive_before_later_calls(env):
+    with OutageSite(env, MAPPABLE, files={"f.map": "old".ljust(SIZE)}) as site:
+        killed, other = mapper(site), mapper(site)
+        other(store, other.address + 8, b"two")
+        killed(store, killed.address, b"one")
+        site.cut()
+        killed.begin(unmap, killed.address)
+        killed.end()
+        other(unmap, other.address)
+        all_wait({"close": other.begin(os.close, other.fd)}, 1)
+        other.end()
+        reader = site.caller().begin(read_text, site.here / "f.map")
+        hand_over(site.here)
+        site.end_outage()
+        equal(reader.result("the read").strip(), "one     two", "the file on this host")
+        equal((site.there / "f.map").read_text().strip(), "one     two", "the file on the other host")

@@ -1,0 +1,43 @@
+/* Keeps the order of requests after the mount has replied to a write-back early. */
+#include "acknowledged.h"
+
+void acknowledged_add(struct request *r)
+{
+	rfs_check(r->args.kind == REQUEST_WRITE_BACK && !r->args.is_acknowledged);
+	r->args.is_acknowledged = true;
+	r->mount->pages.n_acknowledged++;
+	r->mount->shell->kernel.acknowledge_write(r->mount, r->unique, r->args.size);
+}
+
+/* Write-backs of different pages need no order. */
+static bool depends_on(const struct request *r, const struct request *earlier)
+{
+	const struct request_args *a = &r->args, *b = &earlier->args;
+
+	if (a->kind != REQUEST_WRITE_BACK)
+		return true;
+	return a->ino == b->ino && a->offset < b->offset + b->size &&
+	       b->offset < a->offset + a->size;
+}
+
+/* The kernel numbers its requests in order. */
+bool acknowledged_holds_back(const struct request *r)
+{
+	if (r->own || r->mount->pages.n_acknowledged == 0)
+		return false;
+	for (const struct request *other = r->mount->requests; other != NULL; other = other->next)
+		if (other->args.is_acknowledged && other->unique < r->unique &&
+		    depends_on(r, other))
+			return true;
+	return false;
+}
+
+bool acknowledged_has_inode(const struct mount *m, const struct inode *i)
+{
+	if (m->pages.n_acknowledged == 0)
+		return false;
+	for (const struct request *r = m->requests; r != NULL; r = r->next)
+		if (r->args.is_acknowledged && r->inode == i)
+			return true;
+	return false;
+}
