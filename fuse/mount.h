@@ -40,6 +40,7 @@
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
+ *   lock_data.c        updates the kernel's pages and sizes when a lock passes between hosts
  *   optimistic_grant.c grants the shared locks that the cluster cannot grant
  *   directory_mirrors.c  takes the cluster's lock of a directory that a program has locked
  *   session_end.c      finds out which locks have survived the session
@@ -74,6 +75,7 @@
  *   optimistic_locks.c decides what the holder of an optimistic lock reads
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others; lost_locks.c reports the lost ones
+ *   fencing.c          decides which requests come from the holder of a lost lock
  *   local_ranges.c     the mount's part in the fcntl(2) locks that its client grants
  *   directory_locks.c  finds the locks of directories, which the kernel does not report
  *   lock_probes.c      finds the locks that an administrator has broken

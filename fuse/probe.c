@@ -73,6 +73,19 @@ struct probe *probe_start(uv_loop_t *loop, const char *mountpoint,
 	return p;
 }
 
+void probe_stat(const char *path)
+{
+	int answer = -1;
+	const pid_t child = subprocess_fork_helper(&answer);
+
+	if (child == 0)
+		_exit(lstat(path, &(struct stat){}) != 0);
+	if (child < 0)
+		return;
+	(void)subprocess_wait(child);
+	(void)close(answer);
+}
+
 /* Do not wait for the end of the child process: its stat(2) may hang until the mount ends. */
 void probe_end(struct probe *p)
 {

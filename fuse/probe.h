@@ -17,6 +17,10 @@ struct probe;
 struct probe *probe_start(uv_loop_t *loop, const char *mountpoint,
                           void (*done)(void *ctx, int result), void *ctx, struct rfs_err *err);
 
+/* Make the kernel fetch the attributes of a file in the mount. This blocks, so do not call it in the event loop's
+ * thread. */
+void probe_stat(const char *path);
+
 /* Stop checking the mount, and free the probe. `done` will not be called. */
 void probe_end(struct probe *p);
 

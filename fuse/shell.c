@@ -8,6 +8,7 @@
 #include "device.h"
 #include "fuse_protocol.h"
 #include "page_cache.h"
+#include "probe.h"
 #include "proc/processes.h"
 #include "reply_deadline.h"
 #include "proc/submounts.h"
@@ -78,6 +79,8 @@ static void remove_pages_work(uv_work_t *work)
 
 	page_cache_remove(fuse_session_fd(m->session), pages->removing, pages->removing_offset,
 	                  pages->removing_len);
+	if (pages->stat_path.len > 0)
+		probe_stat((const char *)pages->stat_path.data);
 }
 
 static void remove_pages_done(uv_work_t *work, int status)

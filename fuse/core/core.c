@@ -156,6 +156,7 @@ void mount_free(struct mount *m)
 	repeated_calls_clear(&m->repeated_calls);
 	messages_free(m);
 	usage_free(m);
+	buf_free(&m->pages.stat_path);
 	buf_free(&m->lost_lock_lines);
 	buf_free(&m->last_error);
 	buf_free(&m->last_error_nameless);

@@ -79,6 +79,7 @@ static const char *own_text(enum rfs_code code)
 	case RFS_EPRECONDITION: return "precondition failed";
 	case RFS_ENOTKEPT: return "not kept in the history";
 	case RFS_EDESTROYED: return "destroyed";
+	case RFS_ELOCKLOST: return "a lock was lost";
 	}
 	return NULL;
 }

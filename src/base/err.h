@@ -27,6 +27,7 @@ enum rfs_code {
 	RFS_EPRECONDITION = -1012, /* a condition of the request is not met */
 	RFS_ENOTKEPT = -1013,      /* the history does not have this time, directory or content */
 	RFS_EDESTROYED = -1014,    /* the past value was destroyed */
+	RFS_ELOCKLOST = -1015,     /* not executed: the session may have lost a lock (model/fence.h) */
 };
 
 /* An error code and its message. `msg` is "" while `code` is 0. */

@@ -236,10 +236,20 @@ bool client_doubts_ranges(const struct client *c, uint64_t ino)
 	return lease_doubts_ranges(&c->lease, ino);
 }
 
+void client_put_shared_marks(const struct client *c, struct buf *fence)
+{
+	kept_ranges_put_marks(&c->lease.ranges, fence);
+}
+
+void client_bind_to_session(struct client_req *r)
+{
+	r->is_bound = true;
+}
+
 void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx)
 {
-	c->lease.ranges.on_unclaimed = cb;
-	c->lease.ranges.on_unclaimed_ctx = ctx;
+	c->lease.on_unclaimed = cb;
+	c->lease.on_unclaimed_ctx = ctx;
 }
 
 bool client_alters_nothing(struct client *c, const struct fs_op *op)

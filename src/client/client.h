@@ -190,8 +190,13 @@ void client_set_has_no_locks(struct client_req *r); /* as in struct client_locke
 /* Whether a writer may have got the file, although the client has granted a shared lock of it. Meanwhile, the client
  * answers no READ or SEEK of the file. */
 bool client_doubts_ranges(const struct client *c, uint64_t ino);
+/* Append the marks of a fence (model/fence.h) for the shared locks that the client has granted. */
+void client_put_shared_marks(const struct client *c, struct buf *fence);
+/* The change that was just submitted may depend on a lock. If the session ends, it then ends too, with RFS_ENOQUORUM,
+ * instead of being sent in the next session. */
+void client_bind_to_session(struct client_req *r);
 /* Call `cb` when the nodes refuse a lock that the client has granted. Other ranges of its owner may be in the log. */
-typedef void (*client_unclaimed_cb)(void *ctx, uint64_t ino, uint64_t owner);
+typedef void (*client_unclaimed_cb)(void *ctx, const struct fs_op *claim);
 void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx);
 
 /* Whether the leader has just reported that it applies a long entry. */

@@ -449,7 +449,7 @@ struct fs_modes {
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)
 #define FS_F_TEST       (1u << 30)
 
-/* An operation and its arguments. Every kind of operation can use the members up to `at`,
+/* An operation and its arguments. Every kind of operation can use the members up to `fence`,
  * and at most one of the members after it, whose comments list the kinds that use them. All other
  * members are 0. The struct does not own the data behind its pointers. */
 struct fs_op {
@@ -463,6 +463,7 @@ struct fs_op {
 	 * Further errors: -ESTALE: there is no such point; RFS_ENOTKEPT; RFS_EDESTROYED. A listing may
 	 * then end with an entry whose inode is 0, and which only has the cookie to continue with. */
 	uint64_t at;
+	struct fs_str fence; /* for any change of a session: see fence.h; empty: none */
 
 	uint64_t timeout_ms; /* for SESSION_OPEN */
 	uint64_t session;    /* for SESSION_EXPIRE: the session's id */

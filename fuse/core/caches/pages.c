@@ -97,6 +97,12 @@ static void remove_from(struct mount *m, const struct pages *p, uint64_t offset)
 	m->shell->kernel.remove_pages(m);
 }
 
+static void end_awaiting(struct mount *m, struct pages *p)
+{
+	m->pages.n_awaited -= p->is_awaited;
+	p->is_awaited = false;
+}
+
 void pages_note_removed(struct mount *m)
 {
 	const struct inode *i = inode_find(&m->inodes, m->pages.removing);
@@ -107,9 +113,12 @@ void pages_note_removed(struct mount *m)
 		remove_from(m, p, m->pages.removing_offset + m->pages.removing_len);
 		return;
 	}
-	if (p != NULL && !p->must_remove)
+	if (p != NULL && !p->must_remove) {
 		p->is_distrusted = false;
+		end_awaiting(m, p);
+	}
 	m->pages.removing = 0;
+	buf_free(&m->pages.stat_path);
 	if (!m->closing && mount_is_stopping(m))
 		m->on_request_ended(m);
 	wake_up(m);
@@ -121,6 +130,12 @@ static void start_removing(struct mount *m, struct pages *p)
 	rfs_check(m->pages.removing == 0);
 	p->must_remove = false;
 	p->version = 0;
+	if (p->is_too_large) {
+		buf_printf(&m->pages.stat_path, "%s", m->mountpoint);
+		inode_put_path(&m->inodes, NULL, p->inode->ino, &m->pages.stat_path);
+		buf_put_u8(&m->pages.stat_path, 0);
+		p->is_too_large = false;
+	}
 	remove_from(m, p, 0);
 }
 
@@ -274,6 +289,8 @@ void pages_check(struct mount *m)
 	DL_FOREACH (!mount_is_stopping(m) ? m->pages.all : NULL, p)
 		if (p->must_remove && m->pages.removing == 0)
 			start_removing(m, p);
+	if (m->pages.n_awaited == 0 && m->pages.n_acknowledged == 0)
+		requests_resume_queue(m, &m->pages.waiters);
 	if (m->pages.hold_until_ms != 0 &&
 	    (m->pages.removing == 0 || now >= m->pages.hold_until_ms)) {
 		m->pages.hold_until_ms = 0;
@@ -425,6 +442,31 @@ void pages_note_written(const struct mount *m, struct inode *i, const struct fs_
 		p->version = 1;
 }
 
+/* ---- locks ---- */
+
+void pages_remove_for_lock(struct mount *m, struct pages *p)
+{
+	p->must_remove |= p->version != 0;
+	if (p->is_awaited || (!p->must_remove && m->pages.removing != p->inode->ino))
+		return;
+	p->is_awaited = true;
+	m->pages.n_awaited++;
+	wake_up(m);
+}
+
+void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_attr *attr, bool needs_exact_size)
+{
+	struct pages *p = i->pages;
+
+	if (needs_exact_size && attr->size < i->kernel_size) {
+		p = find_or_add(m, i);
+		p->is_too_large = p->must_remove = true;
+		check_soon(m, p);
+	}
+	if (p != NULL && (p->must_remove || p->version < attr->version))
+		pages_remove_for_lock(m, p);
+}
+
 /* ---- startup and shutdown ---- */
 
 void pages_restore(struct mount *m, struct inode *i, const struct pages *saved)
@@ -446,6 +488,9 @@ void pages_end(struct mount *m, struct inode *i)
 	if (i->pages == NULL)
 		return;
 	rfs_check(i->pages->inode == i);
+	if (i->pages->is_awaited)
+		wake_up(m);
+	end_awaiting(m, i->pages);
 	DL_DELETE(m->pages.all, i->pages);
 	clean_pages_free(&i->pages->clean_pages);
 	free(i->pages);

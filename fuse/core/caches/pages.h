@@ -60,6 +60,11 @@ void pages_note_edited(struct inode *i, uint64_t offset, size_t len);
 void pages_note_write_back(struct mount *m, const struct inode *i);
 /* Call this when the kernel has written pages back. `res` is the result of the WRITE with FS_F_MAPPED. */
 void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res);
+/* Write back and remove the pages. A request with `awaits_pages` waits for that. */
+void pages_remove_for_lock(struct mount *m, struct pages *p);
+/* Do that if the pages are older than `attr`, and let the kernel learn that the file has shrunk. If it has
+ * grown, call pages_tell_size() after the wait. */
+void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_attr *attr, bool needs_exact_size);
 /* After a handover: record the pages that the kernel got from the previous raftfs process. Call this
  * before pages_start(). */
 void pages_restore(struct mount *m, struct inode *i, const struct pages *saved);

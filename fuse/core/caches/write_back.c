@@ -207,7 +207,6 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 
 	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
 	a.handles_errors = true;
-	a.offset = a.op.write.offset;
 	a.is_acknowledged = m->resumed != NULL && m->resumed->is_acknowledged;
 	if (a.file->inode->pages == NULL) {
 		a.done = whole_done;

@@ -42,6 +42,7 @@ static const struct field mount_list[] = {
         [26] = FIELD(top.space.bytes_total),
         [27] = FIELD(top.space.bytes_free),
         [28] = FIELD(top.space.inodes_used),
+        [29] = FIELD(last_break_index),
         ATTR_FIELDS(top.attr),
 };
 #undef STRUCT
@@ -119,6 +120,7 @@ static const struct field inode_list[] = {
         [1] = FIELD(ino),          [2] = FIELD(nameless),    [3] = FIELD(kept),
         [4] = FIELD(may_be_owned), [5] = FIELD(owning_uid),  [6] = FIELD(kernel_size),
         [7] = FIELD(closed_index), [8] = FIELD(has_no_name), [9] = FIELD(has_lost_name_in_outage),
+        [10] = FIELD(broken_index),
 };
 #undef STRUCT
 
@@ -146,7 +148,7 @@ static const struct field file_list[] = {
         [20] = FIELD(truncation.lock.exists),
         [21] = FIELD(truncation.lock.bytes),
         [22] = FIELD(truncation.lock.owner),
-        [23] = FIELD(truncation.lock.token),
+        /* 23 is retired */
         [29] = FIELD(lacks_write),
         [30] = FIELD(truncation.shown_ns),
         [31] = FIELD(copying.target),
@@ -176,12 +178,13 @@ static const struct field lock_list[] = {
         [6] = FIELD_INT(lock.pid),
         [7] = FIELD(lock.token),
         [8] = FIELD(lock.is_shared),
-        [9] = FIELD(lock.is_broken),
+        [9] = FIELD(is_broken),
         [10] = FIELD(lock.loss_is_reported),
         [11] = FIELD_STR(ranges),
         [12] = FIELD(has_ranges),
         [13] = FIELD(lock.is_unclaimed),
         [14] = FIELD(lock.confirmed_index),
+        [15] = FIELD(lock.since_index),
 };
 #undef STRUCT
 

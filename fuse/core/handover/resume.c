@@ -28,11 +28,8 @@ static const struct field request_list[] = {
         [10] = FIELD(change),
         [11] = FIELD(truncates),
         [12] = FIELD(needs_truncation),
-        [13] = FIELD(has_token),
-        [14] = FIELD(token.is_of_bytes),
-        [15] = FIELD(token.owner),
+        /* 13 to 15, and 17, are retired */
         [16] = FIELD(unlocked_at),
-        [17] = FIELD(token.lender),
         [18] = FIELD(extends_command),
         COMMAND_REF_FIELDS(19, command),
         [23] = FIELD(waited_ms),

@@ -249,12 +249,13 @@ static bool load_lock(struct loader *l, const struct saved_lock *s)
 		return false;
 	lock = held_lock_find_or_add(f, s->lock.owner, s->lock.bytes);
 	buf_put(&lock->ranges, s->ranges.p, s->ranges.len);
-	lock->lost = s->lock.lost;
+	if ((s->lock.lost || s->is_broken) && !lock->lost)
+		held_lock_restore_loss(l->mount, lock);
 	lock->is_unclaimed = s->lock.is_unclaimed;
-	lock->is_broken = s->lock.is_broken;
 	lock->loss_is_reported = s->lock.loss_is_reported;
 	lock->pid = s->lock.pid;
 	lock->token = s->lock.token;
+	lock->since_index = s->lock.since_index != 0 ? s->lock.since_index : s->lock.token;
 	lock->confirmed_index = s->lock.confirmed_index;
 	lock->is_shared = s->lock.is_shared;
 	return true;

@@ -76,7 +76,6 @@ static void begin_mirror(struct mount *m, struct open_directory *d,
 {
 	rfs_check(d->mirror == MIRROR_NONE);
 	d->holder = *holder;
-	d->has_warned = false;
 	d->wait_end_ms = mount_now_ms(m) + m->options->timeout_ms / 2;
 	open_directories_set_mirror(&m->directories, d, MIRROR_DUE);
 	mount_set_timer(m, MOUNT_TIMER_DIRECTORIES, 0);
@@ -222,46 +221,6 @@ static bool depends_on_lock(const struct request *r, const struct open_directory
 	       (f != NULL && f->pid != r->caller && acts_for(m, f->pid, &d->holder, d->ino));
 }
 
-static bool has_called_flock(const struct request *r, const struct open_directory *d)
-{
-	const pid_t tid = r->args.file != NULL ? r->args.file->pid : r->caller;
-	pid_t process, parent;
-
-	return r->mount->shell->processes->get_ids(r->mount, tid, &process, &parent) &&
-	       process == d->holder.locker;
-}
-
-static void warn_of_unlocked_use(const struct mount *m, struct open_directory *d)
-{
-	struct buf path = {0}, text = {0};
-
-	if (d->has_warned)
-		return;
-	d->has_warned = true;
-	inode_put_path(&m->inodes, m->options->subdir, d->ino, &path);
-	text_put_escaped(&text, (const char *)path.data, path.len);
-	log_warn("another host has locked the directory \"%.*s\" for longer than timeout=, so the "
-	         "command under the lock of process %d continues without it; lock a file instead",
-	         (int)text.len, text.len > 0 ? (const char *)text.data : "",
-	         (int)d->holder.process);
-	buf_free(&text);
-	buf_free(&path);
-}
-
-/* A program that has called flock(2) itself can report that it is refused. A command under flock(1) knows of no lock,
- * and would take the error for a broken disk. */
-static enum directory_verdict judge_conflict(struct request *r, struct open_directory *d)
-{
-	const struct mount *m = r->mount;
-
-	if (mount_now_ms(m) < d->wait_end_ms)
-		return DIRECTORY_WAIT;
-	if (has_called_flock(r, d))
-		return DIRECTORY_TAKEN;
-	warn_of_unlocked_use(m, d);
-	return DIRECTORY_GO;
-}
-
 /* With read=available or read=local, a read must not fail because no majority can grant the lock. */
 static bool may_wait_for_cluster(const struct request *r, const struct open_directory *d)
 {
@@ -275,10 +234,9 @@ static bool may_wait_for_cluster(const struct request *r, const struct open_dire
 static enum directory_verdict judge_mirror(struct request *r, struct open_directory *d,
                                            uint64_t *deadline_ms)
 {
-	const struct held_lock *l;
-
 	switch (d->mirror) {
 	case MIRROR_NONE:
+	case MIRROR_GRANTED:
 	case MIRROR_UNAVAILABLE: break;
 	case MIRROR_DUE:
 	case MIRROR_ASKING:
@@ -290,12 +248,7 @@ static enum directory_verdict judge_mirror(struct request *r, struct open_direct
 			break;
 		*deadline_ms =
 		        max_u64(*deadline_ms, d->wait_end_ms + r->mount->options->timeout_ms);
-		return judge_conflict(r, d);
-	case MIRROR_GRANTED:
-		l = r->is_change ? directory_locks_find_granted(r->mount, d) : NULL;
-		if (l != NULL && (l->lost || l->is_broken) && depends_on_lock(r, d))
-			return DIRECTORY_LOST;
-		break;
+		return mount_now_ms(r->mount) < d->wait_end_ms ? DIRECTORY_WAIT : DIRECTORY_TAKEN;
 	}
 	return DIRECTORY_GO;
 }

@@ -4,6 +4,7 @@
  * and /proc shows the locks of that thread. So before the holder first uses a name in the directory, the mount *mirrors*
  * the lock: it takes the same lock in the cluster. The holder's requests wait for that. They wait at most for the time
  * of -o timeout= if another host has the lock, because the kernel blocks the directory for other programs meanwhile.
+ * After that, they fail with ENOLCK.
  *
  * These functions decide. ops/directory_mirrors.c sends the requests. docs/internals/mount-design.md gives the
  * reasons. */
@@ -19,7 +20,6 @@ enum directory_verdict {
 	DIRECTORY_GO,
 	DIRECTORY_WAIT,  /* in mount.directories.waiters */
 	DIRECTORY_TAKEN, /* fail, because another host has the lock */
-	DIRECTORY_LOST,  /* fail, because this mount has lost the lock */
 };
 
 /* Decide about a request that is about to be sent. This may begin a mirror, and extend *deadline_ms. */

@@ -7,17 +7,16 @@
 struct held_lock {
 	uint64_t owner; /* the kernel's id for the process or open file that has the lock */
 	bool bytes;     /* true for an fcntl(2) lock, false for a flock(2) lock */
-	/* The lock is lost, because the cluster has ended the mount's session. */
-	bool lost;
-	/* The nodes have refused the claim of this shared lock, so its holder must not read later versions. */
-	bool is_unclaimed;
+	bool lost;      /* the nodes no longer have the lock, but the program believes that it does */
+	bool is_unclaimed; /* it is a lost shared lock that the mount had granted itself */
 	bool has_survived; /* Only for the next locks_lose_all(): the new session has inherited the lock. */
 	/* The bytes that the program has locked successfully, and has not unlocked since (lock_ranges.h). */
 	struct buf ranges;
-	pid_t pid;         /* the thread that last took the lock */
+	pid_t pid;         /* the process that last took the lock; for flock(2), its thread */
 	struct file *file; /* the open file through which the lock was last taken */
-	/* The fencing token that writes under this lock carry. It is 0 if the reply to the LOCK was lost. */
+	/* The token with which a read proves the lock. It is 0 if the reply to the LOCK was lost. */
 	uint64_t token;
+	uint64_t since_index; /* the program has held some bytes without a gap since this log index */
 	/* A log index at which the lock is known to have existed, or 0. Its holder may read the versions up to this one. */
 	uint64_t confirmed_index;
 	bool was_awaited; /* The program made a blocking lock request (FS_F_LOCK_WAIT). */
@@ -26,8 +25,6 @@ struct held_lock {
 	bool loss_is_reported;
 	uint64_t granted_ms;
 	char program[SOURCE_PROGRAM_BYTES];
-	/* The mount's session is still alive, but the nodes no longer have the lock, as after `raftctl lock break`. */
-	bool is_broken;
 	/* State of the check whether the lock still exists (lock_probes.h); each grant resets it. */
 	struct lock_check {
 		bool is_running;
@@ -36,6 +33,7 @@ struct held_lock {
 		uint64_t min_index;
 	} check;
 	struct held_lock *prev, *next; /* in inode->locks */
+	struct held_lock *lost_prev, *lost_next; /* in mount->lost_locks */
 };
 
 #endif

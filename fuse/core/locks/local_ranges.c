@@ -31,16 +31,10 @@ bool local_ranges_hide(const struct request *r, const struct fs_result *res)
 {
 	const enum fs_op_kind kind = r->args.op.kind;
 	const struct held_lock *l;
-	bool is_in_doubt, has_unclaimed = false;
 
-	if ((kind != FS_OP_READ && kind != FS_OP_SEEK) || !res->has_attr || r->inode == NULL)
-		return false;
-	is_in_doubt = request_is_stale(r) && client_doubts_ranges(r->mount->client, res->attr.ino);
-	for (l = r->inode->locks; l != NULL; l = l->next)
-		has_unclaimed |= l->is_unclaimed;
-	if (!is_in_doubt && !has_unclaimed) /* finding the caller's lock may need /proc */
+	if ((kind != FS_OP_READ && kind != FS_OP_SEEK) || !res->has_attr || !request_is_stale(r) ||
+	    !client_doubts_ranges(r->mount->client, res->attr.ino))
 		return false;
 	l = locks_find_of_reader(r);
-	return l != NULL && l->bytes && (is_in_doubt || l->is_unclaimed) &&
-	       res->attr.version > l->token;
+	return l != NULL && l->bytes && res->attr.version > l->token;
 }

@@ -1,8 +1,7 @@
 /* The mount's part in the fcntl(2) locks that its client grants without the leader (src/client/caches/kept_ranges.h). To
  * the rest of the mount, they look like any other locks.
  *
- * If an outage keeps such a shared lock from entering the log, a writer may get the file. The holder then reads the
- * version that it has locked, or nothing. */
+ * If an outage keeps such a shared lock from entering the log, a writer may get the file. The lock is then lost. */
 #ifndef RFS_FUSE_LOCAL_RANGES_H
 #define RFS_FUSE_LOCAL_RANGES_H
 
@@ -18,7 +17,7 @@ bool local_ranges_owner_is_new(const struct request *r);
  * - A program tests for a write lock with F_GETLK, as SQLite does in each query with journal_mode=PERSIST. */
 void local_ranges_ask_for_right(const struct request *r, struct fs_op *op);
 
-/* Whether the caller of the read `r` must not get `res`, because a writer has overtaken its shared lock, or may have. */
+/* Whether the caller of the read `r` must not get the stale result `res`, because a writer may have overtaken its shared lock. */
 bool local_ranges_hide(const struct request *r, const struct fs_result *res);
 
 #endif

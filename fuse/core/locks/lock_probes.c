@@ -33,7 +33,7 @@ static void free_probe(struct mount *m, struct lock_probe *p)
 	free(p);
 }
 
-/* Mark the lock `l` as broken if the leader's reply `res` says that the lock does not exist.
+/* Mark the lock `l` as lost if the leader's reply `res` says that the lock does not exist.
  *
  * A new leader can reply before it has applied the log entry that granted the lock. So this function ignores a reply
  * whose log index is below l->check.min_index, which must be at least the index of that entry.
@@ -48,7 +48,7 @@ static void judge_lock(struct mount *m, struct held_lock *l, const struct fs_res
 	if (l->check.min_index == 0)
 		l->check.min_index = max_u64(l->token, client_seen(m->client).pos.index);
 	if (res->index >= l->check.min_index)
-		lost_locks_note_break(m, l);
+		held_lock_lose(m, l);
 }
 
 static void on_probe_answered(void *probe, const struct fs_result *res)
@@ -91,7 +91,7 @@ static void send_due_probes(struct mount *m, uint64_t period_ms)
 	DL_COUNT(m->lock_probes, p, n);
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
 		for (struct held_lock *l = i->locks; l != NULL && n < PROBES_MAX; l = l->next) {
-			if (l->is_broken || l->check.is_running ||
+			if (l->check.is_running ||
 			    now_ms < l->check.began_ms + period_ms || !held_lock_is_settled(l))
 				continue;
 			send_probe(m, l);

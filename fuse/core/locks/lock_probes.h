@@ -3,8 +3,7 @@
  * The nodes do not notify a mount of `raftctl lock break`. So for each lock that is held for a long time, the mount
  * regularly asks the leader whether the lock still exists. Such a query is called a *probe*, and is a read.
  *
- * The result of a probe is used only for reporting (lost_locks.h). Safety does not depend on it, because the nodes
- * check the fencing token of each write, and reject writes under a broken lock. */
+ * Probes only report a loss early (lost_locks.h). The nodes check the fence of each change anyway (fencing.h). */
 #ifndef RFS_FUSE_LOCK_PROBES_H
 #define RFS_FUSE_LOCK_PROBES_H
 
@@ -15,7 +14,7 @@
  * That timer runs while the mount holds locks.
  *
  * With the default session timeout, the mount notices a broken lock within 5 seconds, plus a second for each 32 of its
- * locks. It notices at once if the holder changes the file. If the holder unlocks before either happens, the mount logs
+ * locks. It notices at once if any program changes a file. If the holder unlocks before either happens, the mount logs
  * nothing. */
 void lock_probes_on_timer(struct mount *m);
 void lock_probes_cancel(struct mount *m);

@@ -1,20 +1,12 @@
-/* The locks that processes hold through this mount. The nodes grant locks. The mount remembers
- * them, because changes of locked files depend on them:
+/* The locks that processes hold through this mount. The nodes grant locks. The mount remembers them, because a
+ * program that loses one must be stopped (fencing.h).
  *
- * A change through an open file with a lock carries the lock's token. So does every other change of
- * that file by a process that took or opened the lock, or by its descendants, as in `flock FILE
- * COMMAND`. The nodes apply the change only if the lock is still held. When the mount's session
- * expires, it loses the locks that the next session does not inherit. Changes that depend on a lost
- * lock fail with ESTALE, until the lock is released or closed.
+ * A lock is lost if the next session does not inherit it after an outage, if an administrator breaks it, or if the nodes
+ * refuse its claim. The mount keeps a lost lock until its program unlocks or closes the file.
  *
- * read(2) depends on the same lock, because the next holder's changes may be unfinished. A version from a time at which
- * the lock certainly existed needs no check. A newer version is read again with the token.
+ * A read can get the next holder's unfinished changes before the mount knows of the loss. A version from a time at which
+ * the lock certainly existed needs no check. A newer version is read again with the lock's token.
  *
- * A process may unlock while another thread or child still writes. Such a write must not fail, so
- * tokens and unlocking never overlap:
- *   - An UNLOCK is sent only after all changes with the token of that lock have ended. The same
- *     holds for a LOCK that converts a flock(2) lock.
- *   - While such an UNLOCK or LOCK has no reply, changes depend only on the session.
  * After close(2) has returned, an UNLOCK may still be under way. Later lock requests for that inode
  * wait for its reply. So this mount never reports a lock whose last descriptor was closed here.
  *
@@ -37,38 +29,38 @@ static inline bool lock_op_is_of_bytes(const struct fs_op *op)
 
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes); /* or NULL */
 struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool bytes);
-void held_lock_remove(struct inode *i, struct held_lock *l);
+void held_lock_remove(struct mount *m, struct held_lock *l);
 /* Whether the nodes must have `l` unless it was broken: its session lives, and no request is about to end it. */
 bool held_lock_is_settled(const struct held_lock *l);
 
 /* The nodes have granted the LOCK `op` with `token`. Remove its bytes from l->ranges; the caller adds them once the
  * program has them. If the owner holds other bytes too, the older token stays. It is invalid if `raftctl lock break` has
- * removed those bytes, whereas the new token would let the owner read and write them. */
+ * removed those bytes, whereas the new token would let the owner read them. */
 void held_lock_take_token(struct held_lock *l, const struct fs_op *op, uint64_t token);
 
 /* Record that UNLOCK `op` was applied at log index `index`, and that its owner has no lock left. */
-void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t index);
+void held_lock_note_unlocked(struct mount *m, struct inode *i, const struct fs_op *op, uint64_t index);
 
 /* These two ignore a lock that only waits for the reply to its UNLOCK. */
 bool locks_has_exclusive_flock(const struct inode *i);
 bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op);
 
-/* `r` has ended. If it was a change with the token of a lock, `res` may show that this lock is held, or that it is lost. */
-void locks_note_token_result(const struct request *r, const struct fs_result *res);
-
-/* The client's session has expired. Mark all locks as lost, except those with `has_survived`. Set LOSS_OF_LOCK in the
- * requests that wait for the end of the outage, and whose callers may rely on such a lock. */
+/* The client's session has expired. Mark all locks as lost, except those with `has_survived`. */
 void locks_lose_all(struct mount *m);
-
-/* The same for one lock. `l` may be freed. */
+/* The nodes no longer have `l`, although the session lives. */
 void held_lock_lose(struct mount *m, struct held_lock *l);
-
+/* After a handover: `l` was lost before. */
+void held_lock_restore_loss(struct mount *m, struct held_lock *l);
 /* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. Takes `l`. */
-void held_lock_give_up(const struct mount *m, struct held_lock *l);
+void held_lock_give_up(struct mount *m, struct held_lock *l);
 
-/* Whether `tid` or one of its ancestors has just lost a lock, while calls were waiting. The thread's call may have
- * waited at its path, or in the kernel behind another call, so it counts as one that has waited. */
-bool locks_may_have_queued_under_lost_lock(const struct mount *m, pid_t tid);
+/* The nodes have refused a change with RFS_ELOCKLOST and this result. Mark the broken locks as lost. */
+void locks_note_breaks(struct mount *m, const struct fs_result *res);
+/* Mark `l` as lost if it is older than the last known break of its file. The reply to its LOCK can arrive late. */
+void held_lock_check_break(struct mount *m, struct held_lock *l);
+/* The nodes have accepted the fence of a change of `i` at this log index, so all its locks still existed. */
+void locks_confirm(const struct inode *i, uint64_t index);
+
 /* The lock that the caller of the read `r` holds on the file that it reads, or NULL. */
 const struct held_lock *locks_find_of_reader(const struct request *r);
 /* The token of that lock; 0: there is none. */
@@ -81,15 +73,12 @@ void held_lock_fence_read(const struct mount *m, const struct held_lock *l, stru
 /* The nodes have answered such a read, and the file had this version. */
 void locks_note_fenced_read(const struct request *r, uint64_t version);
 
-/* `f` was opened with O_TRUNC. Remember the lock on which its truncation depends, if there is one. */
+/* `f` was opened with O_TRUNC. Remember the lock under which that happened, if there is one. */
 void locks_note_truncation(const struct mount *m, struct file *f);
 /* Whether `op` is an UNLOCK of that lock. */
 bool locks_ends_lock_of_truncation(const struct fs_op *op, const struct file *f);
 
-/* Add the token of the lock on which `op` depends to `op`. 0, or -ESTALE: the lock is lost. */
-int locks_add_token(struct request *r, struct fs_op *op);
-
-/* Whether `r` (LOCK, UNLOCK or LOCK_TEST) must wait for other requests before it is sent. */
+/* Whether `r` (LOCK or LOCK_TEST) must wait until a closed file has been unlocked. */
 bool locks_must_wait(const struct request *r);
 
 /* Whether `r` is a LOCK that failed because the session ended, and can be sent again. */

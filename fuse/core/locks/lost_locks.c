@@ -18,7 +18,7 @@ void lost_locks_note_grant(const struct request *r, struct held_lock *l)
 	struct change_source source;
 
 	rfs_check(r->args.op.kind == FS_OP_LOCK && !l->lost);
-	l->loss_is_reported = l->is_broken = false;
+	l->loss_is_reported = false;
 	l->granted_ms = mount_now_ms(r->mount);
 	l->check = (struct lock_check){.began_ms = l->granted_ms};
 	if (!r->mount->timer_is_set[MOUNT_TIMER_LOCKS])
@@ -96,12 +96,6 @@ void lost_locks_report(struct mount *m, struct held_lock *l)
 	report_once(m, l, "has");
 }
 
-void lost_locks_note_break(struct mount *m, struct held_lock *l)
-{
-	l->is_broken = true;
-	lost_locks_report(m, l);
-}
-
 void lost_locks_note_release(struct mount *m, struct held_lock *l)
 {
 	const uint64_t timeout_ms = client_get_opts(m->client)->session_timeout_ms;
@@ -122,11 +116,9 @@ static uint32_t list_open(const struct mount *m, const struct held_lock *first[O
 {
 	uint32_t n = 0;
 
-	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
-		for (const struct held_lock *l = i->locks; l != NULL; l = l->next)
-			if ((l->lost || l->is_broken) && !l->file->is_released &&
-			    n++ < OPEN_LINES_MAX)
-				first[n - 1] = l;
+	for (const struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
+		if (!l->file->is_released && n++ < OPEN_LINES_MAX)
+			first[n - 1] = l;
 	return n;
 }
 

@@ -11,15 +11,10 @@ void lost_locks_note_grant(const struct request *r, struct held_lock *l);
 void lost_locks_note_release(struct mount *m, struct held_lock *l);
 /* Report the loss of `l`, unless that was done before. */
 void lost_locks_report(struct mount *m, struct held_lock *l);
-/* Mark `l` as broken, and report its loss. Call this when the nodes no longer have the lock, although the mount's
- * session is still alive. */
-void lost_locks_note_break(struct mount *m, struct held_lock *l);
 
 /* Count the lost locks whose files are still open. Their programs get ESTALE until they are restarted.
  *
- * A lock counts until its program unlocks or closes the file, also across a handover. A lock that `raftctl lock break`
- * has revoked also stops counting when the program locks the file again. The program's changes succeed again once it
- * has unlocked or locked all its former bytes.
+ * A lock counts until its program unlocks or closes the file, also across a handover.
  *
  * The result also describes the first of these locks. `raftctl status` shows that text only to the roles admin and
  * node, and to the mount's own certificate. */

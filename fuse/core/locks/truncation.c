@@ -165,8 +165,6 @@ static bool is_awaited_by_unlock(const struct request *r)
  * its lock is lost, or is about to be released. */
 static bool has_failed_for_good(const struct request *r, int code)
 {
-	if (code == -ESTALE && r->token.lender != 0)
-		return false;
 	if (code == 0 || code == -ESTALE || r->args.kind != REQUEST_TRUNCATION)
 		return code != 0;
 	return is_awaited_by_unlock(r);

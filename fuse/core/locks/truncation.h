@@ -12,10 +12,10 @@
  * So after a program has got an error, closing the file never removes the old contents. Of two
  * concurrent `echo x > file`, the later write replaces the whole file.
  *
- * A truncation that is sent alone has the token of the file's lock, and FS_F_DEFERRED: it spares
+ * A truncation that is sent alone has FS_F_DEFERRED: it spares
  * whatever any host has done to the file since open(2). An inode has one truncation under way at a
  * time, and requests that depend on it wait for the reply. So does the release of the lock under
- * which the file was opened, even through another descriptor. A change whose own lock is lost does
+ * which the file was opened, even through another descriptor. A change of a fenced program does
  * not empty the file in this way: the truncation then stays pending.
  *
  * The kernel reports each close(2), but not which one is the last. So the mount searches /proc for

@@ -161,6 +161,18 @@ uint32_t file_kill_suid(uid_t uid)
 
 /* ---- descriptors of other processes ---- */
 
+bool file_looks_alike(const struct file *f, const struct file *other)
+{
+	return other != f && ((other->flags ^ f->flags) & (O_ACCMODE | O_APPEND)) == 0;
+}
+
+enum process_answer file_has_lookalike_in(const struct mount *m, const struct file *f, pid_t tid)
+{
+	unsigned budget = DESCRIPTORS_MAX;
+
+	return m->shell->processes->has_descriptor(m, tid, f->inode->ino, f->flags, &budget);
+}
+
 /* Whether a descriptor of thread `tid` that looks like `f` may belong to another open file. Files
  * that a third process opened do not count: a reader could otherwise see the truncation of `echo x
  * > file` before the write. */
@@ -169,8 +181,7 @@ static bool has_similar_file(const struct file *f, pid_t tid)
 	const struct file *other;
 
 	DL_FOREACH (f->inode->files, other) {
-		if (other != f && (other->pid == tid || other->pid == f->pid) &&
-		    ((other->flags ^ f->flags) & (O_ACCMODE | O_APPEND)) == 0)
+		if (file_looks_alike(f, other) && (other->pid == tid || other->pid == f->pid))
 			return true;
 	}
 	return false;
@@ -192,18 +203,13 @@ enum process_answer file_is_held_by(const struct mount *m, const struct file *f,
 	return ask_process(m, f, tid, &budget);
 }
 
-static bool looks_alike(const struct file *f, const struct file *other)
-{
-	return other != f && ((other->flags ^ f->flags) & (O_ACCMODE | O_APPEND)) == 0;
-}
-
 /* Returns how many open files of thread `tid` look like `f`. Returns 0 if that is unknown, or if the mount has no other
  * file that could be mistaken for `f`. */
 static unsigned count_candidates(const struct mount *m, const struct file *f, pid_t tid)
 {
 	const struct file *other = f->inode->files;
 
-	while (other != NULL && !looks_alike(f, other))
+	while (other != NULL && !file_looks_alike(f, other))
 		other = other->next;
 	if (other == NULL || m->shell->processes->count_open_files == NULL)
 		return 0;
@@ -226,7 +232,7 @@ static unsigned count_later(const struct mount *m, const struct file *f, pid_t t
 	unsigned n = 0;
 
 	for (const struct file *later = f->next; later != NULL; later = later->next)
-		n += looks_alike(f, later) && may_inherit(m, tid, later->pid) &&
+		n += file_looks_alike(f, later) && may_inherit(m, tid, later->pid) &&
 		     (later->pid == tid || may_inherit(m, later->pid, f->pid));
 	return n;
 }
@@ -237,7 +243,7 @@ void file_recount_similar(const struct mount *m, const struct file *closed, pid_
 		struct truncation *t = &f->truncation;
 
 		if (t->state == TRUNCATION_PENDING && t->n_similar > 0 && f->pid == tid &&
-		    looks_alike(f, closed) &&
+		    file_looks_alike(f, closed) &&
 		    count_candidates(m, f, tid) <= t->n_similar + count_later(m, f, tid))
 			t->n_similar--;
 	}

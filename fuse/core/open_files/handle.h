@@ -22,14 +22,14 @@ struct truncation {
 	bool mtime_was_set;
 	int64_t shown_ns;     /* the mtime that stat(2) has shown with the size 0; or 0 */
 	bool has_other_mtime; /* the truncation alone has emptied the file, at another time than that */
-	bool lock_is_lost;     /* it depended on a lock that was lost, and has been closed since */
+	bool lock_is_lost;     /* its opener has lost a lock, and has released that since */
 	bool was_closed;       /* at least one descriptor */
 	bool capability_asked; /* see truncation_answers_capability() */
 	pid_t newest_pid;      /* at open(2); only later processes can have inherited the file */
 	uint32_t n_similar;    /* file_count_similar(), less the files closed since */
 	struct {               /* the lock under which the file was opened; see struct held_lock */
 		bool exists, bytes;
-		uint64_t owner, token;
+		uint64_t owner;
 	} lock;
 };
 
@@ -58,7 +58,7 @@ struct file {
 	struct read_ahead read_ahead;
 	struct copying copying;
 	struct file_command command;
-	bool is_released;         /* by the kernel; only the truncation is left to do */
+	bool is_released;         /* by the kernel; only the truncation or an unlock is left to do */
 	struct buf text;          /* of a file or directory in .raft/; or see listing_cookie() */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */
 	uint64_t directory;       /* its inode, if the file is in mount.directories; otherwise 0 */
@@ -106,6 +106,10 @@ bool file_is_gone(struct mount *m, const struct fs_attr *attr);
 /* FS_F_KILL_SUID if a write by `uid` must clear the set-id bits: only root's writes keep them. */
 uint32_t file_kill_suid(uid_t uid);
 
+/* Whether /proc cannot tell the two different open files apart. They must have the same inode. */
+bool file_looks_alike(const struct file *f, const struct file *other);
+/* Whether thread `tid` has a descriptor of `f`, or of a file that looks alike. */
+enum process_answer file_has_lookalike_in(const struct mount *m, const struct file *f, pid_t tid);
 /* Whether thread `tid` has a descriptor of `f`. */
 enum process_answer file_is_held_by(const struct mount *m, const struct file *f, pid_t tid);
 /* During open(2): how many open files the caller already has that look like `f` in /proc. */

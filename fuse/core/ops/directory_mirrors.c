@@ -27,19 +27,17 @@ static void note_grant(const struct request *r, const struct open_directory *d, 
 {
 	struct held_lock *l = held_lock_find_or_add(r->args.file, DIRECTORY_LOCK_OWNER, false);
 
-	l->token = token;
+	l->token = l->since_index = token;
 	l->pid = d->holder.process;
 	lock_ranges_add(&l->ranges, 0, lock_range_end(0, 0));
 	lost_locks_note_grant(r, l);
+	held_lock_check_break(r->mount, l);
 }
 
 /* Handle the result of a mirror's LOCK.
  *
  * If another host keeps the lock, the calls of the local holder fail with ENOLCK, and .raft/last_error says why. Before
- * Linux 7.3, a path through a subdirectory can fail with ENOMEM instead. The calls of other programs are never refused.
- *
- * If the holder later loses the lock, each of its changes fails with ESTALE. A change that was waiting for the end of
- * an outage fails with EROFS. */
+ * Linux 7.3, a path through a subdirectory can fail with ENOMEM instead. The calls of other programs are never refused. */
 static void lock_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
@@ -109,7 +107,7 @@ static bool pass_mirror_on(struct mount *m, struct open_directory *d, const stru
 	struct held_lock *l = directory_locks_find_granted(m, d);
 	struct directory_holder next;
 
-	if (l == NULL || l->lost || l->is_broken ||
+	if (l == NULL || l->lost ||
 	    !directory_locks_find_next_holder(m, d, closed, &next))
 		return false;
 	d->holder = next;

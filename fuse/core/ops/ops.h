@@ -44,9 +44,6 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 
 /* ops_read.c */
 void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
-/* Fail `req` as a read(2) of `f` would fail if its caller has lost a lock. Otherwise call `on_confirmed` with the file's
- * attributes, and with `size` in the request's arguments. */
-void read_confirm_lock(fuse_req_t req, struct file *f, uint64_t size, request_done on_confirmed);
 
 /* ops_lock.c: flock(2) and fcntl(2) locks */
 void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int how);
@@ -92,7 +89,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
  * otherwise stay held forever. */
 void lock_start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid);
 /* ops_lock.c: the client_unclaimed_cb of a mount. It marks the lock as lost (local_ranges.h). */
-void lock_on_unclaimed(void *mount, uint64_t ino, uint64_t owner);
+void lock_on_unclaimed(void *mount, const struct fs_op *claim);
 /* ops_lock.c: release all locks that were taken through the open file `f`. */
 void lock_end_file(struct mount *m, struct file *f);
 

@@ -12,6 +12,8 @@
 #include "../requests/failures.h"
 #include "../open_files/handle.h"
 #include "../open_files/in_use.h"
+#include "../locks/fencing.h"
+#include "lock_data.h"
 #include "../locks/locks.h"
 #include "../locks/optimistic_locks.h"
 #include "../open_files/owned.h"
@@ -105,7 +107,7 @@ static void open_past_file(struct mount *m, fuse_req_t req, struct request_args 
 static void refuse_open(fuse_req_t req, uint64_t ino)
 {
 	failures_note_refused_open(req, ino);
-	(void)send_reply_err(req, EROFS);
+	(void)send_reply_err(req, ESTALE);
 }
 
 static void open_file(struct mount *m, fuse_req_t req, struct request_args a)
@@ -137,7 +139,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		virtual_open(m, req, ino, fi);
 	else if (past_has(m, ino))
 		open_past_file(m, req, a);
-	else if ((fi->flags & O_TRUNC) != 0 && locks_may_have_queued_under_lost_lock(m, tid))
+	else if ((fi->flags & O_TRUNC) != 0 && fencing_stops_thread(m, tid))
 		refuse_open(req, ino);
 	else
 		open_file(m, req, a);
@@ -203,8 +205,18 @@ static void release_done(struct request *r, const struct fs_result *res)
 	end_file(r->mount, r->args.file);
 }
 
+static bool begin_write_back(struct mount *m, const struct file *f)
+{
+	bool must_wait = false;
+
+	for (const struct held_lock *l = f->inode->locks; l != NULL; l = l->next)
+		if (l->file == f)
+			must_wait |= lock_data_write_back(m, l);
+	return must_wait;
+}
+
 /* close(2) did not truncate if the file seemed to have another descriptor. That must happen before
- * the file's locks end. */
+ * the file's locks end, and so must the write-back of their holder's pages. */
 void file_release(struct mount *m, struct file *f)
 {
 	struct request_args a = {
@@ -214,9 +226,12 @@ void file_release(struct mount *m, struct file *f)
 	commands_note_release(m, f);
 	if (f->inode == NULL) {
 		file_free_plain(m, f);
-	} else if (f->truncation.state == TRUNCATION_PENDING) {
+		return;
+	}
+	f->is_released = true;
+	a.awaits_pages = begin_write_back(m, f);
+	if (f->truncation.state == TRUNCATION_PENDING || a.awaits_pages) {
 		a.ino = f->inode->ino;
-		f->is_released = true;
 		request_start(m, NULL, &a);
 	} else {
 		end_file(m, f);
@@ -229,13 +244,13 @@ void files_drop_all(struct mount *m)
 	struct file *f;
 
 	HASH_ITER (hh, m->inodes.by_ino, i, next) {
+		while (i->locks != NULL)
+			held_lock_remove(m, i->locks);
 		while ((f = i->files) != NULL) {
 			optimistic_end_file(m, f);
 			DL_DELETE(i->files, f);
 			file_free(m, f);
 		}
-		while (i->locks != NULL)
-			held_lock_remove(i, i->locks);
 		pages_end(m, i);
 		inode_free_if_unused(&m->inodes, i);
 	}
@@ -285,8 +300,8 @@ static bool is_through_pages(const struct mount *m, const struct request_args *a
 
 static void write_done(struct request *r, const struct fs_result *res)
 {
-	if (r->args.op.write.offset + r->args.size > r->inode->kernel_size)
-		r->inode->kernel_size = r->args.op.write.offset + r->args.size;
+	if (r->args.offset + r->args.size > r->inode->kernel_size)
+		r->inode->kernel_size = r->args.offset + r->args.size;
 	(void)res;
 	if (is_through_pages(r->mount, &r->args))
 		pages_note_unknown(r->mount, r->inode);
@@ -336,6 +351,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 	               .flags = (append ? FS_F_APPEND : 0) | file_kill_suid(requester_of(req).uid)},
 	        .done = write_done,
 	        .ino = ino,
+	        .offset = (uint64_t)off,
 	        .size = size,
 	        .lock_owner = fi->lock_owner,
 	};

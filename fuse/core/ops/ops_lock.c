@@ -9,6 +9,7 @@
 #include "../open_files/handle.h"
 #include "../locks/locks.h"
 #include "../locks/lost_locks.h"
+#include "lock_data.h"
 #include "optimistic_grant.h"
 #include "../locks/optimistic_locks.h"
 #include "../caches/pages.h"
@@ -19,13 +20,14 @@
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../../../src/base/mem.h"
+#include "../../../src/base/minmax.h"
 
 /* ---- the mount's own UNLOCK ---- */
 
 static void own_unlock_done(struct request *r, const struct fs_result *res)
 {
 	if (res->value == 0 && r->inode != NULL)
-		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
+		held_lock_note_unlocked(r->mount, r->inode, &r->args.op, res->index);
 }
 
 void lock_start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid)
@@ -43,19 +45,31 @@ static struct fs_op unlock_all_op(const struct inode *i, const struct held_lock 
 	                      .flags = l->bytes ? FS_F_LOCK_BYTES : 0};
 }
 
-void lock_on_unclaimed(void *mount, uint64_t ino, uint64_t owner)
+void lock_on_unclaimed(void *mount, const struct fs_op *claim)
 {
 	struct mount *m = mount_of_session(mount);
-	const struct inode *i = inode_find(&m->inodes, lost_inodes_kernel_ino(m, ino));
-	struct held_lock *l = i != NULL ? held_lock_find(i, owner, true) : NULL;
+	const struct inode *i = inode_find(&m->inodes, lost_inodes_kernel_ino(m, claim->ino));
+	struct held_lock *l = i != NULL ? held_lock_find(i, claim->lock_owner, lock_op_is_of_bytes(claim)) : NULL;
 	struct fs_op unlock;
 
 	if (l == NULL || l->lost)
 		return;
 	unlock = unlock_all_op(i, l);
-	l->is_unclaimed = l->is_shared;
+	l->is_unclaimed = l->bytes && l->is_shared;
 	held_lock_lose(m, l);
 	lock_start_own_unlock(m, &unlock, m->uid); /* other ranges may have entered the log */
+}
+
+/* The nodes may have granted a waiting request of the owner since the loss. Takes `l`. */
+static void give_up_lost_lock(struct mount *m, struct held_lock *l)
+{
+	const struct fs_op unlock = unlock_all_op(l->file->inode, l);
+	const bool may_exist = l->token >= l->file->inode->broken_index && l->since_index < l->file->inode->broken_index;
+	const uid_t uid = l->file->uid;
+
+	held_lock_give_up(m, l);
+	if (may_exist)
+		lock_start_own_unlock(m, &unlock, uid);
 }
 
 /* ---- locking ---- */
@@ -104,6 +118,37 @@ static void fall_back_to_optimistic(struct request *r, int code)
 	optimistic_grant(request_take(r), r->args.file, op, start_lock);
 }
 
+/* The nodes have granted the LOCK `r`, or may have. */
+static void note_grant(struct request *r, const struct fs_result *res)
+{
+	const struct fs_op *op = &r->args.op;
+	struct mount *m = r->mount;
+	const bool bytes = lock_op_is_of_bytes(op);
+	const struct held_lock *old = held_lock_find(r->inode, op->lock_owner, bytes);
+	const bool keeps_exclusive = old != NULL && !old->is_shared && (bytes || res->err != 0);
+	struct held_lock *l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
+	/* A lock that has stayed with the mount has an old token. */
+	const uint64_t index = r->source == SOURCE_CACHE ? max_u64(res->value, client_seen(m->client).pos.index) : res->value;
+
+	if (l->ranges.len == 0)
+		l->since_index = index;
+	if (res->err == 0)
+		held_lock_take_token(l, op, res->value);
+	else if (!bytes)
+		l->token = 0;
+	if (r->source == SOURCE_CACHE && l->ranges.len == 0)
+		l->confirmed_index = index;
+	if (res->err == 0)
+		lock_ranges_add(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
+	l->pid = bytes && op->lock.pid != 0 ? (pid_t)op->lock.pid : r->caller;
+	l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 && !keeps_exclusive;
+	l->was_awaited = (op->flags & FS_F_LOCK_WAIT) != 0;
+	lost_locks_note_grant(r, l);
+	reading_end(m, &r->args.file->reading);
+	reading_note_lock(m, r->caller);
+	held_lock_check_break(m, l);
+}
+
 static void lock_done(struct request *r, const struct fs_result *res)
 {
 	const struct fs_op *op = &r->args.op;
@@ -130,29 +175,15 @@ static void lock_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0 && res->value < r->unlocked_at) {
 		/* A later UNLOCK was answered first, so the lock does not exist any more. */
 	} else if (res->err == 0 || !is_outcome_known(res->err)) {
-		const bool keeps_exclusive = l != NULL && !l->is_shared && (bytes || res->err != 0);
-
-		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
-		if (res->err == 0)
-			held_lock_take_token(l, op, res->value);
-		else if (!bytes)
-			l->token = 0;
-		/* A lock that has stayed with the mount has an old token. */
-		if (r->source == SOURCE_CACHE && l->ranges.len == 0)
-			l->confirmed_index = client_seen(r->mount->client).pos.index;
-		if (res->err == 0)
-			lock_ranges_add(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
-		l->pid = r->caller;
-		l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 && !keeps_exclusive;
-		lost_locks_note_grant(r, l);
-		l->was_awaited = (op->flags & FS_F_LOCK_WAIT) != 0;
-		reading_end(r->mount, &r->args.file->reading);
-		reading_note_lock(r->mount, r->caller);
+		note_grant(r, res);
 	} else if (l != NULL && !bytes && res->err == -EAGAIN) {
 		/* As in Linux, a failed conversion of a flock(2) lock releases the lock. */
-		held_lock_remove(i, l);
+		held_lock_remove(r->mount, l);
 	}
-	request_reply_code(r, reply_errno_ino(res->err, true));
+	if (res->err == 0)
+		lock_data_reply_to_grant(r);
+	else
+		request_reply_code(r, reply_errno_ino(res->err, true));
 }
 
 /* ---- unlocking ---- */
@@ -164,13 +195,13 @@ static void unlock_done(struct request *r, const struct fs_result *res)
 
 	rfs_check(r->args.op.kind == FS_OP_UNLOCK && r->inode != NULL);
 	if (res->err == 0 && res->value == 0)
-		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
+		held_lock_note_unlocked(r->mount, r->inode, &r->args.op, res->index);
 	if (!is_over && !locks_has_own_unlock(r->inode, &r->args.op))
 		lock_start_own_unlock(r->mount, &r->args.op, r->uid);
 	request_reply_code(r, r->args.close_errno);
 }
 
-void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t owner, int errnum)
+static void unlock_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t owner, int errnum)
 {
 	struct held_lock *l = held_lock_find(f->inode, owner, true);
 	struct request_args a = {.kind = REQUEST_CLOSE,
@@ -184,7 +215,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	                  &(struct fs_op){FS_OP_UNLOCK, FS_F_LOCK_BYTES, .lock_owner = owner});
 	if (l == NULL || l->lost) {
 		if (l != NULL)
-			held_lock_give_up(m, l);
+			give_up_lost_lock(m, l);
 		(void)send_reply_err(req, errnum);
 		return;
 	}
@@ -199,6 +230,33 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	}
 }
 
+static void close_write_back_done(struct request *r, const struct fs_result *)
+{
+	unlock_process(r->mount, request_take(r), r->args.file, r->args.lock_owner, r->args.close_errno);
+}
+
+/* After a handover, the previous process may have sent the LOCK or UNLOCK, which must not be sent twice. */
+static bool must_write_back(struct mount *m, const struct held_lock *l)
+{
+	return (m->resumed == NULL || m->resumed->change == 0) && lock_data_write_back(m, l);
+}
+
+void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t owner, int errnum)
+{
+	const struct request_args a = {.kind = REQUEST_CLOSE,
+	                               .done = close_write_back_done,
+	                               .handles_errors = true,
+	                               .awaits_pages = true,
+	                               .file = f,
+	                               .lock_owner = owner,
+	                               .close_errno = errnum};
+
+	if (must_write_back(m, held_lock_find(f->inode, owner, true)))
+		request_start(m, req, &a);
+	else
+		unlock_process(m, req, f, owner, errnum);
+}
+
 void lock_end_file(struct mount *m, struct file *f)
 {
 	struct held_lock *l, *next;
@@ -211,9 +269,9 @@ void lock_end_file(struct mount *m, struct file *f)
 			continue;
 		lost_locks_note_release(m, l);
 		if (l->lost) {
-			held_lock_give_up(m, l);
+			give_up_lost_lock(m, l);
 		} else {
-			held_lock_remove(f->inode, l);
+			held_lock_remove(m, l);
 			lock_start_own_unlock(m, &op, f->uid);
 		}
 	}
@@ -242,8 +300,7 @@ static bool has_request_of_owner(const struct inode *i, const struct fs_op *op)
 	return r != NULL;
 }
 
-/* If the owner's lock was lost with its session, the UNLOCK succeeds at once. When the owner has released all of that
- * lock, it can use the file again. */
+/* If the owner's lock is lost, the UNLOCK succeeds at once. The fence ends when the owner has released all its bytes. */
 static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 {
 	struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
@@ -255,7 +312,7 @@ static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 		lock_ranges_remove(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
 	}
 	if (l != NULL && l->lost && l->ranges.len == 0)
-		held_lock_give_up(mount_of(req), l);
+		give_up_lost_lock(mount_of(req), l);
 	if (!is_held && !has_request_of_owner(f->inode, op))
 		(void)send_reply_err(req, 0);
 	else
@@ -288,12 +345,48 @@ static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
 		ask_cluster(req, f, op);
 }
 
-static void start_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op)
+static void continue_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op)
 {
 	if (op->kind == FS_OP_UNLOCK)
 		start_unlock(req, f, op);
 	else
 		start_lock(req, f, op);
+}
+
+static void write_back_done(struct request *r, const struct fs_result *)
+{
+	struct fs_op *op = r->args.ctx;
+
+	continue_lock_op(request_take(r), r->args.file, op);
+	free(op);
+}
+
+/* Whether other hosts can lock the file after `op`, as far as `l` is concerned. */
+static bool lets_others_in(const struct held_lock *l, const struct fs_op *op)
+{
+	struct buf rest = {};
+	bool is_empty;
+
+	if (op->kind == FS_OP_LOCK)
+		return !l->bytes && !l->lost && (op->flags & FS_F_LOCK_SHARED) != 0;
+	buf_put(&rest, l->ranges.data, l->ranges.len);
+	lock_ranges_remove(&rest, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
+	is_empty = rest.len == 0;
+	buf_free(&rest);
+	return is_empty;
+}
+
+static void start_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op)
+{
+	struct mount *m = mount_of(req);
+	const struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
+
+	if (l == NULL || m->pages.all == NULL || !lets_others_in(l, op) || !must_write_back(m, l)) {
+		continue_lock_op(req, f, op);
+		return;
+	}
+	request_start(m, req,
+	              &(struct request_args){.kind = REQUEST_QUIET, .done = write_back_done, .handles_errors = true, .awaits_pages = true, .file = f, .ctx = mem_dup(op, sizeof(*op))});
 }
 
 void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int how)

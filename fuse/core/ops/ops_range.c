@@ -192,11 +192,7 @@ static void copy_done(struct request *r, const struct fs_result *res)
 	                                  .file = source,
 	                                  .size = take_copy_result(r, source, res->value)};
 
-	/* The change can carry only the lock of its target. A lock of the source that still exists has existed during
-	 * the copy. */
-	if (source->inode->locks != NULL)
-		read_confirm_lock(request_take(r), source, size.size, source_size_done);
-	else if (needs_source_size(r, source, res->value))
+	if (needs_source_size(r, source, res->value))
 		request_start(r->mount, request_take(r), &size);
 	else
 		(void)send_reply_write(request_take(r), (size_t)size.size);

@@ -80,31 +80,39 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 	start_step(req, a, step);
 }
 
-static void use_result(struct request *r, const struct fs_result *res)
+static void use_step_result(struct request *r, const struct fs_result *res)
 {
 	const struct read_call c = call_of(r->req, &r->args);
 	struct read_reply reply = {0};
 	enum read_step next;
 
-	if (r->args.on_confirmed != NULL) {
-		r->args.on_confirmed(r, res);
-		return;
-	}
 	next = reading_take_result(&c, (enum read_step)r->args.read_step, res, &reply);
 	if (r->mount->usage != NULL && next == READ_REPLY)
 		usage_note_bytes_read(r, reply.len);
 	take_step(request_take(r), r->args, next, &reply);
 }
 
-static void refuse_read(struct request *r)
+/* ---- reads under a lock ---- */
+
+static void read_pages(fuse_req_t req, struct request_args a);
+static void use_pages(struct request *r, const struct fs_result *res);
+static void fenced_read_done(struct request *r, const struct fs_result *res);
+
+static void use_result(struct request *r, const struct fs_result *res)
 {
-	failures_note_reason(r, "read",
-	                     "the program has lost its lock, and the file has changed since; "
-	                     "unlock it and lock it again");
-	request_reply_code(r, ESTALE);
+	if (r->args.kind == REQUEST_PAGES)
+		use_pages(r, res);
+	else
+		use_step_result(r, res);
 }
 
-static void fenced_read_done(struct request *r, const struct fs_result *res);
+static void read_again(struct request *r)
+{
+	if (r->args.kind == REQUEST_PAGES)
+		read_pages(request_take(r), r->args);
+	else
+		start_step(request_take(r), r->args, (enum read_step)r->args.read_step);
+}
 
 static void read_under_lock(struct request *r, const struct held_lock *l)
 {
@@ -118,32 +126,30 @@ static void read_under_lock(struct request *r, const struct held_lock *l)
 
 /* The nodes do not have the lock that `r` has named. But the program may have replaced it meanwhile, or the next
  * session of the mount may have inherited it. */
-static void judge_refused_read(struct request *r, const struct held_lock *l)
+static void judge_refused_read(struct request *r)
 {
+	const struct held_lock *l = locks_find_unconfirmed(r, UINT64_MAX);
 	const struct fs_op *op = &r->args.op;
 	const struct client *c = r->mount->client;
 
 	if (l == NULL || l->owner != op->lock_owner || l->token != op->lock_token ||
 	    op->lock_session != client_session(c)) {
-		start_step(request_take(r), r->args, (enum read_step)r->args.read_step);
+		read_again(r);
 	} else if (client_is_resuming(c)) {
 		read_under_lock(r, l);
 	} else {
-		refuse_read(r);
+		failures_note_lost_lock(r);
+		request_reply_code(r, ESTALE);
 	}
 }
 
 static void fenced_read_done(struct request *r, const struct fs_result *res)
 {
-	const struct held_lock *l = res->err != 0 ? locks_find_unconfirmed(r, UINT64_MAX) : NULL;
-
 	if (res->err == 0) {
 		locks_note_fenced_read(r, res->attr.version);
 		use_result(r, res);
-	} else if (l != NULL && l->lost) {
-		refuse_read(r);
 	} else if (res->err == RFS_EPRECONDITION) {
-		judge_refused_read(r, l);
+		judge_refused_read(r);
 	} else {
 		request_reply_code(r, reply_errno_ino(res->err, false));
 	}
@@ -156,18 +162,8 @@ static void step_done(struct request *r, const struct fs_result *res)
 
 	if (l == NULL)
 		use_result(r, res);
-	else if (l->lost)
-		refuse_read(r);
 	else
 		read_under_lock(r, l);
-}
-
-void read_confirm_lock(fuse_req_t req, struct file *f, uint64_t size, request_done on_confirmed)
-{
-	const struct request_args a = {
-	        .file = f, .ino = f->inode->ino, .size = size, .on_confirmed = on_confirmed};
-
-	start_step(req, a, READ_VERSION);
 }
 
 static void reply_with_data(struct request *r, const struct fs_result *res)
@@ -181,14 +177,12 @@ static void reply_with_data(struct request *r, const struct fs_result *res)
 
 /* ---- reads for the kernel's page cache ---- */
 
-static void pages_done(struct request *r, const struct fs_result *res)
+static void use_pages(struct request *r, const struct fs_result *res)
 {
-	struct request_args again = r->args;
-
 	rfs_check(r->args.kind == REQUEST_PAGES && r->inode != NULL);
 	if (r->mount->pages.all_revoked_ms != 0 ||
-	    (++again.tries < PAGE_TRIES_MAX && pages_expect_change(r->mount, r->inode))) {
-		request_start(r->mount, request_take(r), &again);
+	    (++r->args.tries < PAGE_TRIES_MAX && pages_expect_change(r->mount, r->inode))) {
+		read_again(r);
 		return;
 	}
 	pages_note_read(r->mount, r->inode, r->args.offset, r->args.size, res);
@@ -200,8 +194,8 @@ static void read_pages(fuse_req_t req, struct request_args a)
 	a.kind = REQUEST_PAGES;
 	a.op = read_op(a.ino, a.offset, a.size);
 	a.op.flags = FS_F_LEASED; /* even if other hosts have changed the file lately */
-	a.done = pages_done;
-	a.handles_errors = false;
+	a.done = step_done;
+	a.handles_errors = a.skips_cache = false;
 	request_start(mount_of(req), req, &a);
 }
 

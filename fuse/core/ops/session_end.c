@@ -45,7 +45,6 @@ void session_end_note_resumed(struct mount *m, struct reader kept)
 	while (next_as_unlock(m, &again, &op))
 		if (find_granted(m, &op) == NULL)
 			lock_start_own_unlock(m, &op, m->uid);
-	requests_fail_under_lost_locks(m);
 	requests_reroute(m);
 }
 

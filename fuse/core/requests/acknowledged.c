@@ -23,6 +23,8 @@ static bool depends_on(const struct request *r, const struct request *earlier)
 /* The kernel numbers its requests in order. */
 bool acknowledged_holds_back(const struct request *r)
 {
+	if (r->args.awaits_pages)
+		return r->mount->pages.n_awaited > 0 || r->mount->pages.n_acknowledged > 0;
 	if (r->own || r->mount->pages.n_acknowledged == 0)
 		return false;
 	for (const struct request *other = r->mount->requests; other != NULL; other = other->next)

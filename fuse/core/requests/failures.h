@@ -17,7 +17,7 @@ void failures_note_refusal(const struct request *r, const char *call, enum acces
  * explanation for the user, such as why a name does not exist in .raft/history. */
 void failures_note_reason(const struct request *r, const char *call, const char *reason);
 void failures_note_lost_lock(const struct request *r);
-/* Report that the mount refuses an open(2) with O_TRUNC, because the caller has lost a lock while it waited. */
+/* Report that the mount refuses an open(2) with O_TRUNC, because the caller has lost a lock. */
 void failures_note_refused_open(fuse_req_t req, uint64_t ino);
 
 #endif

@@ -11,6 +11,7 @@
 #include "../locks/directory_locks.h"
 #include "failures.h"
 #include "../open_files/handle.h"
+#include "../locks/fencing.h"
 #include "../locks/local_ranges.h"
 #include "../locks/locks.h"
 #include "../state/lost_inodes.h"
@@ -102,10 +103,9 @@ void requests_resume_queue(struct mount *m, struct request **queue)
 /* A truncation of inode `i` has ended with `code`. Continue the requests that waited for it, until
  * one of them truncates the inode again. `was_alone`: the mount sent the truncation only because of
  * these requests, and if it failed, they fail with the same code. But a lost lock concerns only the
- * requests of the open file `f`, or only the change `lender` if the truncation has used its lock. An
- * UNLOCK of the mount itself must be sent in any case. So must every UNLOCK after a refusal. */
-static void resume_after_truncation(struct inode *i, const struct file *f, uint64_t lender,
-                                    int code, bool was_alone)
+ * requests of the open file `f`. An UNLOCK of the mount itself must be sent in any case. So must
+ * every UNLOCK after a refusal. */
+static void resume_after_truncation(struct inode *i, const struct file *f, int code, bool was_alone)
 {
 	struct request *r;
 
@@ -113,8 +113,7 @@ static void resume_after_truncation(struct inode *i, const struct file *f, uint6
 	while (i->truncation == NULL && (r = i->truncation_waiters) != NULL && !r->mount->closing) {
 		const bool fails =
 		        was_alone && code != 0 && !locks_is_own_unlock(r) &&
-		        (code != -ESTALE ||
-		         (lender != 0 ? !r->own && r->unique == lender : r->args.file == f)) &&
+		        (code != -ESTALE || r->args.file == f) &&
 		        (code != -EACCES || r->args.op.kind != FS_OP_UNLOCK);
 
 		if (fails) {
@@ -181,7 +180,6 @@ void request_end(struct request *r, const struct fs_result *res)
 	const bool truncates = r->truncates == TRUNCATES_ITSELF;
 	const bool was_alone = r->args.kind == REQUEST_TRUNCATION;
 	const bool was_acknowledged = r->args.is_acknowledged;
-	const uint64_t lender = r->token.lender;
 	struct fs_result shown = *res;
 	int code;
 
@@ -195,11 +193,9 @@ void request_end(struct request *r, const struct fs_result *res)
 		                     "the file has changed under an optimistic shared lock, which "
 		                     "keeps no writer away; unlock it and lock it again");
 	}
-	if (local_ranges_hide(r, &shown)) {
+	if (fs_op_has(r->args.op.kind, FS_READS_CONTENTS) && fencing_stops_read(r)) {
 		shown = (struct fs_result){.err = -ESTALE};
-		failures_note_reason(r, fs_op_name(r->args.op.kind),
-		                     "the shared lock was taken as an outage began, and another host has "
-		                     "changed the file since; unlock it and lock it again");
+		failures_note_lost_lock(r);
 	}
 	code = shown.err;
 	if (code == 0 && fs_op_has(r->args.op.kind, FS_RETURNS_ATTR) && !shown.has_attr)
@@ -212,8 +208,6 @@ void request_end(struct request *r, const struct fs_result *res)
 	commands_note_end(r);
 	if (m->usage != NULL)
 		usage_note_end(r, &shown);
-	if (i != NULL)
-		locks_note_token_result(r, &shown);
 	if (i != NULL)
 		truncation_note_end(r, &shown);
 	if (f != NULL &&
@@ -234,7 +228,7 @@ void request_end(struct request *r, const struct fs_result *res)
 	request_free(r);
 	if (i != NULL) {
 		if (truncates)
-			resume_after_truncation(i, f, lender, code, was_alone);
+			resume_after_truncation(i, f, code, was_alone);
 		end_fsyncs(i);
 		requests_resume_queue(m, &i->waiters);
 		rfs_check(i->n_users > 0);
@@ -334,16 +328,23 @@ static bool answer_without_leader(const struct request *r, const struct fs_op *o
  * reply to a later write could arrive before that to a read. */
 static bool is_bulk(const struct request *r, const struct fs_op *op)
 {
-	if (r->args.kind != REQUEST_ORDINARY || r->args.file == NULL || (op->flags & FS_F_FENCED) != 0)
+	if (r->args.kind != REQUEST_ORDINARY || r->args.file == NULL || r->inode->locks != NULL)
 		return false;
 	return op->kind == FS_OP_WRITE ||
 	       (op->kind == FS_OP_READ && (r->args.file->flags & O_ACCMODE) == O_RDONLY);
+}
+
+/* The other requests of the mount itself only release what programs have given up. */
+static bool needs_fence(const struct request *r)
+{
+	return r->is_change && r->args.op.kind != FS_OP_UNLOCK && (!r->own || r->args.kind == REQUEST_TRUNCATION);
 }
 
 static void submit_request(struct request *r, struct fs_op *op)
 {
 	struct mount *m = r->mount;
 	struct change_source source;
+	struct buf fence = {};
 	struct client_req *sent;
 
 	m->n_sent[op->kind % FS_OP_KINDS_END]++;
@@ -353,8 +354,14 @@ static void submit_request(struct request *r, struct fs_op *op)
 	if (mount_reads_available(m) && op->kind == FS_OP_READ && op->flags == 0 && op->at == 0)
 		op->flags = FS_F_LEASED;
 	local_ranges_ask_for_right(r, op);
+	if (needs_fence(r) && client_protocol_version(m->client) >= FS_VERSION_2_0)
+		fencing_put_fence(m, &fence);
+	op->fence = fs_str_of_buf(&fence);
 	sent = client_submit(m->client, op, timeouts_left_ms(r, mount_now_ms(m)), on_result, r);
+	buf_free(&fence);
 	progress_note_sent(r, sent);
+	if (needs_fence(r))
+		client_bind_to_session(sent);
 	client_allow_caching(sent);
 	if (is_bulk(r, op))
 		client_allow_passing(sent);
@@ -373,15 +380,19 @@ static bool depends_on_locks(const struct request *r, const struct fs_op *op)
 	return r->is_change || op->kind == FS_OP_LOCK_TEST || (op->flags & FS_F_FENCED) != 0;
 }
 
-static bool has_waited_under_lost_lock(const struct request *r)
+/* Returns false if the program may make the change `r`. */
+static bool stop_at_fence(struct request *r)
 {
-	return r->is_change && r->token.use == TOKEN_NEVER && !fs_op_has(r->args.op.kind, FS_SETS_LOCK) &&
-	       locks_may_have_queued_under_lost_lock(r->mount, r->caller);
+	if (!r->is_change || !fencing_stops_change(r))
+		return false;
+	failures_note_lost_lock(r);
+	request_fail(r, -ESTALE);
+	return true;
 }
 
-/* `op` is as the operation of the kernel has made it, and `fenced` also has the token of its lock. */
-static void send_to_cluster(struct request *r, const struct fs_op *op, struct fs_op *fenced)
+static void send_to_cluster(struct request *r, const struct fs_op *op)
 {
+	struct fs_op copy = *op;
 	struct fs_result cached;
 
 	if (top_directory_holds_back(r)) {
@@ -389,35 +400,28 @@ static void send_to_cluster(struct request *r, const struct fs_op *op, struct fs
 		progress_start_timer(r->mount); /* see top_query_ask_for_waiters() */
 	} else if (depends_on_locks(r, op) && client_is_resuming(r->mount->client)) {
 		progress_wait(r, op, WAIT_SESSION);
-	} else if (has_waited_under_lost_lock(r)) {
-		failures_note_lost_lock(r);
-		r->loss = LOSS_OF_LOCK;
-		request_fail(r, RFS_ENOQUORUM);
 	} else if (r->is_change && r->args.ino != 0 && optimistic_is_holder(r)) {
 		request_fail(r, -ESTALE);
 	} else if (!r->args.skips_cache && answer_without_leader(r, op, &cached)) {
 		r->source = SOURCE_CACHE;
 		request_end(r, &cached);
 	} else {
-		submit_request(r, fenced);
+		submit_request(r, &copy);
 	}
 }
 
 static void send_request(struct request *r, const struct fs_op *op)
 {
-	struct fs_op fenced = *op;
-	int rc = timeouts_is_overdue(r) ? RFS_ENOQUORUM : locks_add_token(r, &fenced);
-
 	rfs_check(op->kind != FS_OP_NONE);
-	if (has_invalid_inode(r))
-		rc = -ESTALE;
-	if (rc != 0) {
-		request_fail(r, rc);
+	if (stop_at_fence(r))
+		return;
+	if (has_invalid_inode(r) || timeouts_is_overdue(r)) {
+		request_fail(r, has_invalid_inode(r) ? -ESTALE : RFS_ENOQUORUM);
 		return;
 	}
 	r->source = SOURCE_CLUSTER;
 	switch (stale_reads_route(r)) {
-	case AVAILABLE_CLUSTER: send_to_cluster(r, op, &fenced); break;
+	case AVAILABLE_CLUSTER: send_to_cluster(r, op); break;
 	case AVAILABLE_SOURCE: read_stale(r, op); break;
 	case AVAILABLE_WAIT: progress_wait(r, op, WAIT_TOP_DIRECTORY); break;
 	case AVAILABLE_REFUSE: request_fail(r, RFS_ENOQUORUM); break;
@@ -426,7 +430,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 
 /* ---- results ---- */
 
-/* What send_request() has added to a change depends on the time of sending. */
+/* What submit_request() has added to a change depends on the time of sending. A process of 1.3.0 has added a token. */
 static void retry_request(struct request *r, const struct fs_op *sent)
 {
 	struct fs_op op = *sent;
@@ -435,6 +439,7 @@ static void retry_request(struct request *r, const struct fs_op *sent)
 		op.flags &= ~(uint32_t)(FS_F_FENCED | FS_F_LOCK_BYTES | FS_F_NAMED);
 		op.lock_owner = op.lock_token = op.lock_session = 0;
 	}
+	op.fence = FS_STR("");
 	progress_keep_op(r, &op);
 	send_again(r); /* fails the request if its time is over */
 }
@@ -470,7 +475,7 @@ static bool is_final_stale_result(struct request *r, const struct fs_result *res
 static bool has_had_no_effect(const struct request *r, int code)
 {
 	if (r->is_change)
-		return code == RFS_ENOQUORUM || (code == RFS_ESESSION && locks_can_retry(r));
+		return code == RFS_ENOQUORUM || code == RFS_ELOCKLOST || (code == RFS_ESESSION && locks_can_retry(r));
 	return code == RFS_ENOQUORUM && mount_reads_available(r->mount);
 }
 
@@ -480,6 +485,10 @@ static void on_result(void *ctx, const struct fs_result *res)
 	const struct fs_op *sent = client_get_op(progress_of(r)->sent);
 
 	progress_note_ready(r);
+	if (res->err == RFS_ELOCKLOST)
+		locks_note_breaks(r->mount, res);
+	else if (res->err == 0 && sent->fence.len > 0 && r->inode != NULL && !fs_op_has(sent->kind, FS_SETS_LOCK))
+		locks_confirm(r->inode, res->index);
 	/* A read's reply does not prove a quorum. */
 	if (mount_reads_available(r->mount) && r->is_change && res->index != 0)
 		r->mount->shell->available.note_answer(r->mount);
@@ -527,11 +536,6 @@ static bool stop_at_directory_lock(struct request *r, const struct fs_op *op)
 		                     "the program has locked the directory, but another host holds that lock");
 		request_fail(r, -ENOLCK);
 		break;
-	case DIRECTORY_LOST:
-		failures_note_reason(r, fs_op_name(op->kind),
-		                     "the program has lost its lock of the directory; restart the program");
-		request_fail(r, -ESTALE);
-		break;
 	}
 	return true;
 }
@@ -547,6 +551,9 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 		return;
 	}
 	if (stop_at_directory_lock(r, op))
+		return;
+	/* A fenced program must not make another file's truncation happen. */
+	if (r->inode != NULL && !r->own && stop_at_fence(r))
 		return;
 	if ((locks_must_wait(r) || owned_must_wait(r) || waits_for_probe(r)) &&
 	    (op->kind == FS_OP_NONE || stale_reads_route(r) != AVAILABLE_REFUSE)) {
@@ -632,8 +639,6 @@ struct saved_request request_describe(const struct request *r)
 	        .interrupted = r->interrupted,
 	        .truncates = r->truncates == TRUNCATES_ITSELF,
 	        .needs_truncation = r->truncates != TRUNCATES_NOTHING,
-	        .has_token = r->token.use == TOKEN_CARRIED,
-	        .token = r->token,
 	        .unlocked_at = r->unlocked_at,
 	        .command = r->command,
 	        .extends_command = r->extends_command,
@@ -666,8 +671,8 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 	progress_note_sent(r, sent);
 	if (options_waits_for_ever(m->options) && !progress_never_times_out(r))
 		client_take_over(sent, timeouts_left_ms(r, mount_now_ms(m)), r);
-	r->token = s->token;
-	r->token.use = s->has_token ? TOKEN_CARRIED : TOKEN_NEVER;
+	if (needs_fence(r))
+		client_bind_to_session(sent);
 	r->unlocked_at = s->unlocked_at;
 	r->truncates = s->needs_truncation ? TRUNCATES_BEFORE : TRUNCATES_NOTHING;
 	if (s->truncates && r->inode != NULL) {

@@ -1,28 +1,10 @@
 /* Moves the unanswered requests when an outage begins or ends. */
 #include "reroute.h"
 
-#include <errno.h>
 #include <utlist.h>
-#include "failures.h"
 #include "progress.h"
 #include "request.h"
 #include "stale_reads.h"
-
-void requests_fail_under_lost_locks(struct mount *m)
-{
-	struct request *r = m->session_waiters;
-
-	while (r != NULL) {
-		if (r->loss != LOSS_OF_LOCK) {
-			r = r->wait_next;
-			continue;
-		}
-		/* Only the locked file gets ESTALE. After that error, the kernel repeats a call that names a path. */
-		failures_note_lost_lock(r);
-		request_fail(r, r->token.use != TOKEN_NEVER ? -ESTALE : RFS_ENOQUORUM);
-		r = m->session_waiters;
-	}
-}
 
 static void reroute_stale_reads(struct mount *m)
 {

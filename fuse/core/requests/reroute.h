@@ -7,7 +7,5 @@
 /* After the mount has lost or regained its quorum, or has a new session: send unanswered reads to the place that can
  * answer them now, and continue the requests that have waited. */
 void requests_reroute(struct mount *m);
-/* Fail the waiting requests that locks_lose_all() has marked. Their callers rely on a lock that is lost. */
-void requests_fail_under_lost_locks(struct mount *m);
 
 #endif

@@ -46,6 +46,7 @@ struct inode {
 	struct pages *pages;     /* NULL: the kernel has read none */
 	uint64_t kernel_size;    /* while the inode is open: the size that the kernel knows */
 	uint64_t closed_index;   /* while it is open for writing: see WRITERS_REPORT */
+	uint64_t broken_index;   /* of the last LOCK_BREAK that has hit this mount's locks; or 0 */
 	struct request *truncation; /* the unanswered request that truncates the inode */
 	struct optimistic_lock *optimistic_locks;
 	/* Requests, in order of arrival: */

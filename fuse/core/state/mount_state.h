@@ -108,6 +108,8 @@ struct mount_pages {
 	uint64_t removing;      /* the inode whose pages the shell removes now; 0: none */
 	uint64_t removing_offset, removing_len; /* which of them; the length 0 means up to the end */
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
+	unsigned n_awaited;      /* files with pages.is_awaited */
+	struct buf stat_path;    /* after the removal, the shell calls stat(2) for this path; empty: none */
 	unsigned n_acknowledged; /* write-backs; see requests/acknowledged.h */
 	struct request *waiters; /* see WAIT_WRITE_BACK */
 	struct clean_copies *clean_copies; /* NULL while `all` is empty */
@@ -215,7 +217,6 @@ struct mount {
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */
 	struct found_file found[MOUNT_FOUND_FILES];   /* by pid */
 	struct repeated_calls repeated_calls;
-	uint64_t queued_calls_end_ms; /* see locks_may_have_queued_under_lost_lock() */
 	bool source_is_silent; /* the last stale read has got no answer from its source */
 	struct last_lock lockers[MOUNT_LOCKERS];      /* by pid */
 	uint64_t locks_seq;                           /* counts the locks that were granted */
@@ -233,7 +234,9 @@ struct mount {
 	struct buf last_error_nameless;
 	uint64_t last_error_ns, last_error_logged_ms;
 
-	uint64_t n_lost_locks; /* see lost_locks.h */
+	struct held_lock *lost_locks; /* that their programs have not released; see fencing.h */
+	uint64_t last_break_index;    /* of the last LOCK_BREAK that this mount knows; or 0 */
+	uint64_t n_lost_locks;        /* since the mount began; see lost_locks.h */
 	struct buf lost_lock_lines;
 	struct lock_probe *lock_probes; /* unanswered; see lock_probes.h */
 

@@ -45,7 +45,6 @@ struct open_directory {
 	struct directory_holder holder;
 	/* ends the wait for the other host, or that of reads for a majority */
 	uint64_t wait_end_ms;
-	bool has_warned;                    /* that programs continue without the lock */
 	struct open_directory *prev, *next; /* in open_directories.mirrored */
 	UT_hash_handle hh;
 };

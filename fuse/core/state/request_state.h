@@ -57,9 +57,10 @@ struct request_args {
 	bool moves_directory; /* a rename that may concern a directory; see kernel_cache.c */
 	bool skips_cache;     /* the answer must come from a node */
 	bool is_acknowledged; /* see requests/acknowledged.h */
+	bool awaits_pages;    /* wait until the pages that a lock needs are written and removed */
 	struct file *file;    /* the open file that the request uses; NULL: none */
 	uint64_t ino;         /* the inode that the request reads, changes or syncs; or 0 */
-	uint64_t lock_owner;  /* kernel's id of the process whose locks protect the change; or 0 */
+	uint64_t lock_owner;  /* the kernel's id of the calling process; or 0 */
 	uid_t uid;            /* the user behind a request of the mount itself that has no `file` */
 	uint64_t timeout_ms;  /* 0: the mount options decide */
 	uint64_t locks_seq;   /* of a read(2): mount->locks_seq when the request began */
@@ -72,7 +73,6 @@ struct request_args {
 	unsigned tries;
 	uint64_t until_ms; /* when to stop trying */
 	uint64_t size, offset;
-	request_done on_confirmed; /* see read_confirm_lock() */
 	int read_step;             /* enum read_step */
 	int open_flags;            /* or the mask of access(2) */
 	int close_errno;           /* REQUEST_CLOSE: the errno with which close(2) ends */
@@ -83,7 +83,7 @@ enum request_wait {
 	WAIT_NONE,
 	WAIT_TOP_DIRECTORY,  /* for its inode number or its mode (requests/top_directory.h) */
 	WAIT_SESSION,        /* until the mount knows which locks have survived an outage */
-	WAIT_WRITE_BACK,     /* see requests/acknowledged.h */
+	WAIT_WRITE_BACK,     /* see requests/acknowledged.h, and request_args.awaits_pages */
 	WAIT_DIRECTORY_LOCK, /* see directory_locks.h */
 	WAIT_INODE,      /* for other requests of the inode (locks.h, owned.h), or for pages.h */
 	WAIT_TRUNCATION, /* see truncation.h */
@@ -105,23 +105,10 @@ enum truncation_part {
 	TRUNCATES_ITSELF,
 };
 
-/* The lock whose fencing token a change carries (locks.h). */
-struct request_token {
-	enum token_use {
-		TOKEN_NEVER,
-		TOKEN_EARLIER, /* an earlier attempt has carried it; now an UNLOCK waits for the change */
-		TOKEN_CARRIED,
-	} use;
-	bool is_of_bytes;
-	uint64_t owner;
-	uint64_t lender; /* of a truncation: `unique` of the change whose lock it uses; or 0 */
-};
-
 /* The loss that occurred while a request was unanswered. */
 enum request_loss {
 	LOSS_NONE,
 	LOSS_OF_STATE,      /* the cluster has gone back; see lost_inodes.h */
-	LOSS_OF_LOCK,       /* its caller has lost a lock */
 	LOSS_OF_TRUNCATION, /* the truncation that it waited for has failed */
 };
 
@@ -145,7 +132,6 @@ struct request {
 	enum request_source source;
 	enum request_loss loss;
 	enum truncation_part truncates;
-	struct request_token token;
 	uint64_t unlocked_at; /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
 	struct command_ref command;
 	bool extends_command; /* see commands_note_end() */
@@ -180,8 +166,6 @@ struct saved_request {
 	uid_t uid;
 	bool interrupted;
 	bool truncates, needs_truncation;
-	bool has_token;
-	struct request_token token; /* without `use` */
 	uint64_t unlocked_at;
 	struct command_ref command;
 	bool extends_command;

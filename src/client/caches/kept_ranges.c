@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../model/fence.h"
 #include "cache.h"
 
 #define FILES_MAX  256u
@@ -163,12 +164,9 @@ void kept_ranges_take_result(struct kept_ranges *k, const struct kept_terms *t,
 {
 	struct kept_file *f = find_file(k, op->ino);
 
-	if (f == NULL || op->kind == FS_OP_UNLOCK)
+	if (f == NULL || op->kind == FS_OP_UNLOCK || object_op_is_claim(op))
 		return;
-	if (object_op_is_claim(op)) {
-		if (err != 0 && k->on_unclaimed != NULL)
-			k->on_unclaimed(k->on_unclaimed_ctx, op->ino, op->lock_owner);
-	} else if (err != 0) {
+	if (err != 0) {
 		f->has_logged_locks = true;
 		recall_file(k, t, f);
 	} else if (f->state == KEPT_ASKING) {
@@ -177,12 +175,12 @@ void kept_ranges_take_result(struct kept_ranges *k, const struct kept_terms *t,
 	}
 }
 
-/* A change whose outcome is unknown may still arrive. Its token must not be valid under the lock's next holder. */
+/* A change whose outcome is unknown may still arrive. It must not take effect under the lock's next holder. */
 static void recall_if_change_was_abandoned(struct kept_ranges *k, const struct kept_terms *t)
 {
-	if (k->n_abandoned != k->requests->n_abandoned_fenced)
+	if (k->n_abandoned != k->requests->n_abandoned)
 		kept_ranges_note_drop(k, t, OBJECT_ALL);
-	k->n_abandoned = k->requests->n_abandoned_fenced;
+	k->n_abandoned = k->requests->n_abandoned;
 }
 
 bool kept_ranges_doubt(const struct kept_ranges *k, const struct kept_terms *t, uint64_t ino)
@@ -192,6 +190,16 @@ bool kept_ranges_doubt(const struct kept_ranges *k, const struct kept_terms *t, 
 	if (f == NULL || f->state == KEPT_COVERED)
 		return false;
 	return t->now_ms >= (f->state == KEPT_RECALLED ? f->safe_until_ms : t->until_ms);
+}
+
+/* Under a cover, no other session gets a lock unless this session ends, or the cover is broken. */
+void kept_ranges_put_marks(const struct kept_ranges *k, struct buf *fence)
+{
+	static_assert((FILES_MAX + 1) * 2 * 10 <= FENCE_BYTES_MAX, "a varint has up to 10 bytes");
+	for (const struct kept_file *f = k->files; f != NULL; f = f->next)
+		if (f->state != KEPT_COVERED && f->safe_until_ms != UINT64_MAX &&
+		    (f->table.owners != NULL || has_own_request(k, f->ino)))
+			fence_mark_put(fence, (struct fence_mark){f->ino, f->token});
 }
 
 /* ---- granting ---- */

@@ -25,9 +25,7 @@ struct kept_ranges {
 	struct requests *requests;
 	struct kept_file *files;
 	uint64_t index;       /* the highest log index in a reply of this session */
-	uint64_t n_abandoned; /* requests.n_abandoned_fenced at the last check */
-	client_unclaimed_cb on_unclaimed;
-	void *on_unclaimed_ctx;
+	uint64_t n_abandoned; /* requests.n_abandoned at the last check */
 	struct buf answer;
 };
 
@@ -42,14 +40,13 @@ bool kept_ranges_may_send(struct kept_ranges *k, const struct kept_terms *t,
                           const struct fs_op *op);
 /* Whether a writer may have got the file `ino`, although a process here believes that it has a shared lock. */
 bool kept_ranges_doubt(const struct kept_ranges *k, const struct kept_terms *t, uint64_t ino);
+/* client_put_shared_marks() */
+void kept_ranges_put_marks(const struct kept_ranges *k, struct buf *fence);
 
 /* The cache has dropped `object`, which may be OBJECT_ALL. */
 void kept_ranges_note_drop(struct kept_ranges *k, const struct kept_terms *t, uint64_t object);
 bool kept_ranges_are_recalling(const struct kept_ranges *k);
-/* Handle the result of a request for bytes with the owner REQ_CLAIMS_LOCK.
- *
- * If the nodes refuse the claim of a shared lock, the lock's holder gets ESTALE for reads, and EAGAIN or EDEADLK for
- * further locks. */
+/* Handle the result of a request for bytes with the owner REQ_CLAIMS_LOCK. */
 void kept_ranges_take_result(struct kept_ranges *k, const struct kept_terms *t,
                              const struct fs_op *op, int err);
 

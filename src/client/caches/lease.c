@@ -139,16 +139,12 @@ void lease_claim_ended(struct client_lease *l, const struct fs_op *op, int err)
 	const struct kept_terms terms = terms_of(l);
 	struct local_lock *k = lease_find_lock(l, op->ino);
 
-	if (!object_op_is_flock(op)) {
+	if (!object_op_is_flock(op))
 		kept_ranges_take_result(&l->ranges, &terms, op, err);
-		return;
-	}
-	if (err != 0)
-		log_warn("a process has lost its lock of inode %llu, because this mount did not "
-		         "reach the leader in time; its writes to the file fail (ESTALE)",
-		         ull(op->ino));
-	if (k != NULL)
+	else if (k != NULL)
 		free_lock(l, k);
+	if (err != 0 && op->kind == FS_OP_LOCK && object_op_is_claim(op) && l->on_unclaimed != NULL)
+		l->on_unclaimed(l->on_unclaimed_ctx, op);
 }
 
 /* Drop an object. If it is a lock that a process holds, claim the lock at once. */
@@ -329,8 +325,10 @@ bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_resu
 	uint64_t now_ms;
 	bool hit;
 
-	/* An UNLOCK must not overtake a change of the file that was made under the lock. */
-	if (l->cache == NULL || (object_op_is_flock(op) && has_open_change(l, op->ino)))
+	if (l->cache == NULL)
+		return false;
+	/* An UNLOCK must not overtake a change that was made under the lock. */
+	if (object_op_is_flock(op) && (has_open_change(l, op->ino) || req_may_apply_late(l->requests)))
 		return false;
 	follow_leader(l);
 	now_ms = exact_ms(l);
@@ -411,7 +409,9 @@ static bool needs_claim(const struct fs_op *op)
 {
 	if (op->kind == FS_OP_LOCK_AWAIT) /* the mount asks whether the lock still exists */
 		return true;
-	return object_op_is_flock(op) ? !object_op_is_claim(op) : (op->flags & FS_F_FENCED) != 0;
+	if (object_op_is_flock(op))
+		return !object_op_is_claim(op);
+	return (op->flags & FS_F_FENCED) != 0 || (fs_op_is_write(op->kind) && !fs_op_has(op->kind, FS_SETS_LOCK));
 }
 
 bool lease_may_send(struct client_lease *l, const struct fs_op *op)

@@ -48,6 +48,8 @@ struct client_lease {
 	uint64_t keep_alives;   /* session.keep_alives in the last turn */
 	client_drop_cb on_drop; /* client_on_drop() */
 	void *on_drop_ctx;
+	client_unclaimed_cb on_unclaimed; /* client_on_unclaimed() */
+	void *on_unclaimed_ctx;
 	struct buf dropped;
 	struct local_lock *locks;
 	struct kept_ranges ranges;

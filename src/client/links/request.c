@@ -129,7 +129,7 @@ uint64_t req_lowest(const struct requests *rs)
 	return rs->by_seq != NULL ? rs->by_seq->seq : rs->last_seq + 1;
 }
 
-/* Whether the nodes would still accept a LOCK that has ended here without an answer. */
+/* Whether the nodes would still accept a LOCK, or a change under a lock, that has ended here without an answer. */
 static bool has_abandoned_lock(const struct requests *rs)
 {
 	return req_lowest(rs) <= rs->abandoned_lock_seq;
@@ -193,11 +193,12 @@ static void req_detach(struct client_req *r)
 {
 	struct requests *rs = r->requests;
 	const bool may_still_arrive = r->is_outstanding && (r->open_mask != 0 || r->maybe);
+	const bool may_need_lock = r->is_bound && !fs_op_has(r->op->kind, FS_SETS_LOCK);
 
-	if (may_still_arrive && r->op->kind == FS_OP_LOCK)
+	if (may_still_arrive && (r->op->kind == FS_OP_LOCK || may_need_lock))
 		rs->abandoned_lock_seq = max_u64(rs->abandoned_lock_seq, r->seq);
-	if (may_still_arrive && (r->op->flags & FS_F_FENCED) != 0)
-		rs->n_abandoned_fenced++;
+	if (may_still_arrive && may_need_lock)
+		rs->n_abandoned++;
 	for (size_t i = 0; i < rs->links->n; i++)
 		(void)req_clear_open(r, rs->links->nodes[i]);
 	(void)req_clear_open(r, &rs->links->forward);

@@ -64,6 +64,7 @@ struct client_req {
 	const struct buf *summary;
 	bool may_cache;    /* the reply may be cached: client_allow_caching() */
 	bool has_no_locks; /* client_set_has_no_locks() */
+	bool is_bound;     /* client_bind_to_session() */
 	bool is_bulk;      /* later messages may overtake this request: client_allow_passing() */
 	bool needs_leader; /* only the leader may answer: client_ask_leader() */
 	bool is_in_batch; /* replies to other requests of the batch restart the timeout (batch.h) */
@@ -103,11 +104,11 @@ struct requests {
 	struct client_req *deadlines;
 	struct client_req *by_seq; /* changes without a reply, sorted by sequence number */
 	uint64_t last_seq;         /* the last sequence number in the current session */
-	/* The sequence number of the latest LOCK in this session that has ended without an answer; 0: none. */
+	/* The sequence number of the latest LOCK or bound change in this session that has ended without an answer; 0:
+	 * none. */
 	uint64_t abandoned_lock_seq;
-	/* counts the changes under a lock that have ended without an answer */
-	uint64_t n_abandoned_fenced;
-	uint64_t abandoned_change_seq; /* the same for a change of files */
+	uint64_t abandoned_change_seq; /* the same for any change of files */
+	uint64_t n_abandoned;          /* counts the bound changes that have ended in this way */
 	/* the nodes certainly reject a late change with a lower number */
 	uint64_t rejected_below_seq;
 	size_t n_changes;    /* the number of unfinished changes, for client_info.inflight */

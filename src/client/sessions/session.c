@@ -134,6 +134,8 @@ static void handle_ended_session(struct session *s, struct client_req *r)
 {
 	if (r->owner != REQ_OF_CALLER)
 		req_drop(r);
+	else if (can_use_new_session(r) && r->is_bound)
+		req_end(r, RFS_ENOQUORUM);
 	else if (can_use_new_session(r))
 		send_in_new_session(s, r);
 	else if (may_still_be_answered(r))

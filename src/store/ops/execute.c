@@ -13,6 +13,7 @@
 #include "../lifetime/linger.h"
 #include "../lifetime/load.h"
 #include "../older/operations.h"
+#include "../sessions/breaks.h"
 #include "common/permit.h"
 #include "cluster/roster.h"
 
@@ -129,6 +130,8 @@ int store_execute(struct store *s, const struct fs_op *op, bool changes, struct 
 	if (op->at != 0 && fs_op_has(op->kind, FS_READS_PAST))
 		return store_op_read_past(s, op, res);
 	if ((rc = store_permit(s, op, res)) != 0)
+		return rc;
+	if (changes && op->fence.len > 0 && (rc = store_breaks_check_fence(s, op, res)) != 0)
 		return rc;
 	if ((op->flags & FS_F_FENCED) != 0 && changes && !store_lock_stands(s, op))
 		return -ESTALE;

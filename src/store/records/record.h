@@ -12,6 +12,7 @@
 #include <stdint.h>
 #include "../../base/buf.h"
 #include "../../model/etcd.h"
+#include "../../model/fence.h"
 #include "../../engine/bytes.h"
 #include "../store.h"
 
@@ -227,6 +228,7 @@ struct record_name {
 };
 
 /* Record S: a session. */
+#define RECORD_BREAKS_MAX 16u
 struct record_session {
 	uint64_t timeout_ms;
 	uint64_t caches;     /* 1: its client may have a lease */
@@ -239,6 +241,7 @@ struct record_session {
 	uint64_t turn_seq; /* the command with which that began or ended */
 	uint64_t suspended_at; /* index of the entry that suspended the session; 0: it is open */
 	uint64_t heir;         /* the session that has inherited from this suspended one; 0: none */
+	struct fence_mark breaks[RECORD_BREAKS_MAX]; /* of its locks, the newest first; see sessions/breaks.h */
 };
 void record_put_session(struct buf *b, const struct record_session *r);
 const char *record_get_session(struct engine_bytes v, struct record_session *r);

@@ -16,7 +16,7 @@
 
 /* Features that change the effect of a log entry. The value of a feature is the first version that has it, and the store
  * asks store_has(). Old logs must keep the earlier behaviour, which each comment describes. The larger pieces of code for
- * that behaviour are in ../older/. To understand a running cluster, assume that it has all these features. */
+ * that behaviour are in ../older/. A running cluster has at least the features of FS_VERSION_MIN. */
 enum store_feature {
 	/* Earlier protocol versions measure times to live with the leader's system time, and not with the cluster's
 	 * steady clock. */
@@ -111,6 +111,10 @@ enum store_feature {
 	/* In earlier protocol versions, a change through etcd's API has one budget for names and for all other work. So
 	 * it can search far fewer than ETCD_SEARCHED_MAX names if they are directories, or have long paths. */
 	FEATURE_SEARCH_ALLOWANCE = FS_VERSION_1_3,
+
+	/* In earlier protocol versions, a session does not record the breaks of its locks, and an heir does not inherit
+	 * the lock of a file that has changed. */
+	FEATURE_FENCES = FS_VERSION_2_0,
 };
 
 #endif

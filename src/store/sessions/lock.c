@@ -246,8 +246,11 @@ static bool may_inherit(struct store *s, const struct lock_file *f, const struct
 {
 	struct store_inode n;
 
-	return !lock_is_reserved(&l->r) && !lock_is_cover(&l->r) && store_inode_read(s, f->ino, -ESTALE, &n) == 0 &&
-	       n.attr.version < since && !lock_is_mapped_by_other(s, f, &l->r);
+	if (lock_is_reserved(&l->r) || lock_is_cover(&l->r) || store_inode_read(s, f->ino, -ESTALE, &n) != 0)
+		return false;
+	if (!store_has(s, FEATURE_FENCES) && n.attr.version >= since)
+		return false;
+	return !lock_is_mapped_by_other(s, f, &l->r);
 }
 
 static void inherit_mapping(struct store *s, uint64_t ino, uint64_t suspended, uint64_t heir)

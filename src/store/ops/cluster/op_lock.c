@@ -10,6 +10,7 @@
 #include "../../keys/path.h"
 #include "../../lifetime/load.h"
 #include "../../records/authors.h"
+#include "../../sessions/breaks.h"
 #include "../../sessions/lock.h"
 #include "../../sessions/lock_table.h"
 
@@ -367,6 +368,7 @@ int store_op_lock_break(struct store *s, const struct fs_op *op, struct fs_resul
 	f = lock_file_find(s, n.attr.ino);
 	if (f == NULL)
 		return 0;
+	store_breaks_note(s, f);
 	res->value = lock_break(s, f);
 	lock_file_trim(s, f);
 	return 0;

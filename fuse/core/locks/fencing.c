@@ -1,0 +1,145 @@
+/* Finds out whether a request comes from the holder of a lost lock. */
+#include "fencing.h"
+
+#include <fcntl.h>
+#include "../open_files/handle.h"
+#include "../../../src/model/fence.h"
+
+#define ANCESTORS_MAX 64u
+
+/* ---- who holds a lock ---- */
+
+static bool descends_from(const struct mount *m, pid_t tid, pid_t ancestor)
+{
+	return ancestor > 0 && m->shell->processes->descends_from(m, tid, ancestor) == PROCESS_YES;
+}
+
+static bool is_visible(const struct mount *m, pid_t tid)
+{
+	pid_t process, parent;
+
+	return m->shell->processes->get_ids(m, tid, &process, &parent);
+}
+
+static bool has_hidden_holder(const struct mount *m, const struct held_lock *l)
+{
+	if (l->pid <= 0)
+		return true;
+	return !is_visible(m, l->pid) && file_has_lookalike_in(m, l->file, l->pid) == PROCESS_UNKNOWN;
+}
+
+/* /proc does not show to which open file a descriptor belongs. So a process has the file of the lock, unless it can have
+ * got its descriptor from another open(2). */
+static bool has_open_file(const struct mount *m, const struct held_lock *l, pid_t process)
+{
+	const struct file *f = l->file;
+	enum process_answer answer;
+
+	if (f->directory != 0)
+		return m->shell->processes->find_flock(m, process, f->directory, &(struct flock_search){.fd = -1}) ==
+		       FLOCK_EXCLUSIVE;
+	answer = file_has_lookalike_in(m, f, process);
+	if (answer == PROCESS_NO)
+		return false;
+	if (descends_from(m, process, l->pid) || descends_from(m, process, f->pid))
+		return true;
+	for (const struct file *other = f->inode->files; other != NULL; other = other->next)
+		if (file_looks_alike(f, other) && descends_from(m, process, other->pid))
+			return false;
+	return answer == PROCESS_YES;
+}
+
+/* An fcntl(2) lock outlives its process only if it belongs to the open file (F_OFD_SETLK). */
+static bool covers_thread(const struct mount *m, const struct held_lock *l, pid_t tid)
+{
+	pid_t process, parent;
+
+	if (!is_visible(m, tid))
+		return has_hidden_holder(m, l);
+	if (l->bytes && is_visible(m, l->pid))
+		return descends_from(m, tid, l->pid);
+	for (unsigned n = 0; n < ANCESTORS_MAX && m->shell->processes->get_ids(m, tid, &process, &parent); n++) {
+		if (has_open_file(m, l, process))
+			return true;
+		tid = parent;
+	}
+	return false;
+}
+
+bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f)
+{
+	if (f == l->file || descends_from(m, f->pid, l->pid) || covers_thread(m, l, f->pid))
+		return true;
+	/* No process has a descriptor of a released file. */
+	if (!l->bytes && l->file->is_released && descends_from(m, f->pid, l->file->pid))
+		return true;
+	return file_is_held_by(m, f, l->pid) == PROCESS_YES;
+}
+
+/* ---- who is fenced ---- */
+
+bool fencing_stops_thread(const struct mount *m, pid_t tid)
+{
+	for (const struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
+		if (covers_thread(m, l, tid))
+			return true;
+	return false;
+}
+
+static bool covers_caller(const struct request *r, const struct held_lock *l)
+{
+	return r->args.file == l->file || covers_thread(r->mount, l, r->caller);
+}
+
+/* A changed page can come from any mapping of its file. */
+static bool covers_write_back(const struct request *r, const struct held_lock *l)
+{
+	for (const struct file *f = r->inode->files; f != NULL; f = f->next)
+		if ((f->flags & O_ACCMODE) == O_RDWR && fencing_covers_file(r->mount, l, f))
+			return true;
+	return false;
+}
+
+static bool covers_change(const struct request *r, const struct held_lock *l)
+{
+	const struct fs_op *op = &r->args.op;
+
+	if (op->kind == FS_OP_LOCK)
+		return l->file->inode == r->inode && l->owner == op->lock_owner &&
+		       l->bytes == ((op->flags & FS_F_LOCK_BYTES) != 0);
+	if (op->kind == FS_OP_UNLOCK || op->kind == FS_OP_LOCK_MAP)
+		return false;
+	if (r->args.kind == REQUEST_WRITE_BACK)
+		return covers_write_back(r, l);
+	if (r->args.kind == REQUEST_TRUNCATION)
+		return r->args.file == NULL || fencing_covers_file(r->mount, l, r->args.file);
+	return !r->own && covers_caller(r, l);
+}
+
+bool fencing_stops_change(const struct request *r)
+{
+	const struct file *f = r->args.file;
+
+	if (r->args.kind == REQUEST_TRUNCATION && f != NULL && f->truncation.lock_is_lost)
+		return true;
+	for (const struct held_lock *l = r->mount->lost_locks; l != NULL; l = l->lost_next)
+		if (covers_change(r, l))
+			return true;
+	return false;
+}
+
+bool fencing_stops_read(const struct request *r)
+{
+	for (const struct held_lock *l = r->mount->lost_locks; l != NULL; l = l->lost_next)
+		if (l->file->inode == r->inode && !r->own && covers_caller(r, l))
+			return true;
+	return false;
+}
+
+/* ---- what the nodes check ---- */
+
+void fencing_put_fence(const struct mount *m, struct buf *fence)
+{
+	fence_mark_put(fence, (struct fence_mark){.index = m->last_break_index});
+	client_put_shared_marks(m->client, fence);
+}
