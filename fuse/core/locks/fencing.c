@@ -6,12 +6,15 @@
 #include "../../../src/model/fence.h"
 
 #define ANCESTORS_MAX 64u
+#define INIT_PID      1 /* it is the ancestor of every process, so descending from it means nothing */
 
 /* ---- who holds a lock ---- */
 
 static bool descends_from(const struct mount *m, pid_t tid, pid_t ancestor)
 {
-	return ancestor > 0 && m->shell->processes->descends_from(m, tid, ancestor) == PROCESS_YES;
+	if (ancestor <= INIT_PID)
+		return ancestor == INIT_PID && tid == INIT_PID;
+	return m->shell->processes->descends_from(m, tid, ancestor) == PROCESS_YES;
 }
 
 static bool is_visible(const struct mount *m, pid_t tid)
@@ -56,11 +59,13 @@ static bool covers_thread(const struct mount *m, const struct held_lock *l, pid_
 
 	if (!is_visible(m, tid))
 		return has_hidden_holder(m, l);
-	if (l->bytes && is_visible(m, l->pid))
+	if (l->bytes && l->pid != INIT_PID && is_visible(m, l->pid))
 		return descends_from(m, tid, l->pid);
 	for (unsigned n = 0; n < ANCESTORS_MAX && m->shell->processes->get_ids(m, tid, &process, &parent); n++) {
 		if (has_open_file(m, l, process))
 			return true;
+		if (parent == INIT_PID)
+			break;
 		tid = parent;
 	}
 	return false;

@@ -5,7 +5,7 @@
  * knew of a loss (model/fence.h). So the mount asks /proc only while it has a lost lock.
  *
  * An fcntl(2) lock is held by the process that took it. A flock(2) lock is held by each process that has its open file.
- * The descendants of a holder count too. If /proc hides a holder, every hidden caller counts.
+ * The descendants of a holder count too, except those of PID 1. If /proc hides a holder, every hidden caller counts.
  *
  * These functions send no requests. */
 #ifndef RFS_FUSE_FENCING_H
