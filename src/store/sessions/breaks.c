@@ -63,6 +63,7 @@ int store_breaks_check_fence(struct store *s, const struct fs_op *op, struct fs_
 		is_lost = has_lost_shared_lock(s, shared);
 	if (!is_lost)
 		return marks.bad ? -EINVAL : 0;
+	buf_clear(&s->out);
 	for (size_t i = 0; i < RECORD_BREAKS_MAX && r->breaks[i].index > known.index; i++)
 		fence_mark_put(&s->out, r->breaks[i]);
 	res->data = s->out.data;
