@@ -150,6 +150,19 @@ bool client_doubts_ranges(const struct client *c, uint64_t ino)
 	return false;
 }
 
+void client_put_shared_marks(const struct client *, struct buf *)
+{
+}
+
+void client_bind_to_session(struct client_req *)
+{
+}
+
+uint32_t client_protocol_version(const struct client *)
+{
+	return FS_VERSION_MAX;
+}
+
 void client_on_top(struct client *c, client_top_cb cb, void *ctx)
 {
 	(void)c;

@@ -53,6 +53,13 @@ static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t
 	return tid == other || (tid == child_pid && other == parent_pid) ? PROCESS_YES : PROCESS_NO;
 }
 
+static bool get_ids(const struct mount *, pid_t tid, pid_t *process, pid_t *parent)
+{
+	*process = tid;
+	*parent = tid == child_pid ? parent_pid : 0;
+	return tid > 0;
+}
+
 static pid_t find_newest(const struct mount *m)
 {
 	(void)m;
@@ -69,6 +76,7 @@ static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 static const struct mount_processes process_questions = {
         .has_descriptor = has_descriptor,
         .descends_from = descends_from,
+        .get_ids = get_ids,
         .newest = find_newest,
         .signals = read_signals,
 };

@@ -1,5 +1,4 @@
-/* Tests locks in a mount: lost locks, unlocking at close(2), and the tokens with which nodes refuse
- * writes after their lock was lost. The kernel, libfuse and the cluster are replaced. */
+/* Tests locks in a mount: the fence of a lost lock, and unlocking at close(2). The kernel, libfuse and the cluster are replaced. */
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +16,7 @@
 #include "../../fuse/core/requests/request.h"
 #include "../../fuse/core/locks/truncation.h"
 #include "../../src/base/log.h"
+#include "../../src/model/fence.h"
 
 #define INO   12u
 #define SENT  32
@@ -35,6 +35,7 @@ struct client_req {
 	uint64_t timeout_ms;
 	client_cb cb;
 	void *ctx;
+	uint64_t known_break; /* from the fence */
 	bool used, interrupted, abandoned;
 };
 
@@ -45,11 +46,15 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
                                  client_cb cb, void *ctx)
 {
 	struct client_req *r = &sent[n_sent++];
+	struct reader fence = reader_of(op->fence.p, op->fence.len);
+	struct fence_mark known;
 
 	(void)c;
 	ck_assert_uint_le(n_sent, SENT);
 	*r = (struct client_req){
 	        .op = *op, .timeout_ms = timeout_ms, .cb = cb, .ctx = ctx, .used = true};
+	if (fence_mark_next(&fence, &known))
+		r->known_break = known.index;
 	return r;
 }
 
@@ -88,6 +93,18 @@ static void answer(size_t i, int code, uint64_t value)
 	ck_assert(i < n_sent && sent[i].used);
 	sent[i].used = false;
 	sent[i].cb(sent[i].ctx, &res);
+}
+
+/* Refuse request number `i`, because the locks of the file were broken at this log index. */
+static void report_break(size_t i, uint64_t index)
+{
+	struct buf marks = {};
+
+	ck_assert(i < n_sent && sent[i].used && sent[i].op.fence.len > 0);
+	fence_mark_put(&marks, (struct fence_mark){INO, index});
+	sent[i].used = false;
+	sent[i].cb(sent[i].ctx, &(struct fs_result){.err = RFS_ELOCKLOST, .data = marks.data, .data_len = (uint32_t)marks.len});
+	buf_free(&marks);
 }
 
 static const struct fs_op *expect_sent(size_t i, enum fs_op_kind kind)
@@ -234,15 +251,6 @@ static struct file *locked_file(void)
 	return f;
 }
 
-/* Check that request number `i` has no lock token, but tells the nodes to refuse the change if the
- * client's session has ended. */
-static void expect_session_alone(size_t i)
-{
-	ck_assert_uint_ne(sent[i].op.flags & FS_F_FENCED, 0);
-	ck_assert_uint_eq(sent[i].op.lock_token, 0);
-	ck_assert_uint_eq(sent[i].op.lock_session, SESSION);
-}
-
 static void setup(void)
 {
 	static struct mount_shell shell;
@@ -265,48 +273,81 @@ static void teardown(void)
 	ck_assert_ptr_null(m.inodes.by_ino);
 }
 
-/* ---- tokens ---- */
+/* ---- the fence ---- */
 
-START_TEST(test_a_write_through_a_locked_handle_carries_its_token)
+static struct file *open_other_file(pid_t pid)
 {
-	struct file *f = locked_file(), *other = open_file();
-	const struct fs_op *op;
-	struct call *c;
+	context.pid = pid;
+	return file_new(&m, INO + 1, O_RDWR, pid);
+}
 
-	c = start_write(f, BOB);
-	op = expect_sent(1, FS_OP_WRITE);
-	ck_assert_uint_ne(op->flags & FS_F_FENCED, 0);
-	ck_assert_uint_eq(op->flags & FS_F_LOCK_BYTES, 0);
-	ck_assert_uint_eq(op->lock_owner, ALICE);
-	ck_assert_uint_eq(op->lock_token, 50);
-	answer(1, 0, 0);
-	ck_assert_int_eq(c->err, 0);
-	context.pid = getpid(); /* a process that has nothing to do with the lock */
-	c = start_write(other, BOB);
-	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
-	c = start_flock(f, ALICE, LOCK_UN);
+START_TEST(test_after_a_break_the_changes_of_the_holder_fail_and_the_others_are_repeated)
+{
+	struct call *of_holder, *of_other;
+
+	(void)locked_file();
+	of_holder = start_write(open_other_file(PID), ALICE);
+	of_other = start_write(open_other_file(PID + 1), BOB);
+	report_break(2, 55);
+	(void)expect_sent(3, FS_OP_WRITE);
+	ck_assert_uint_eq(sent[3].known_break, 55);
+	report_break(1, 55);
+	ck_assert_int_eq(of_holder->err, ESTALE);
 	answer(3, 0, 0);
-	c = start_write(f, BOB);
-	ck_assert_uint_eq(expect_sent(4, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
+	ck_assert_int_eq(of_other->err, 0);
 }
 END_TEST
 
-START_TEST(test_a_write_of_a_process_with_a_range_carries_that_token)
+/* The reply to the LOCK arrives after the news of the break. */
+START_TEST(test_a_break_fences_only_the_locks_that_are_older)
 {
-	struct file *f = open_file(), *other = open_file();
-	const struct fs_op *op;
+	const bool is_older = _i == 0;
 
-	(void)start_range(f, ALICE, F_WRLCK, false);
-	op = expect_sent(0, FS_OP_LOCK);
-	ck_assert(op->lock.offset == 10 && op->lock.size == 5 && op->lock.pid == PID);
-	answer(0, 0, 60);
-	(void)start_write(other, ALICE);
-	op = expect_sent(1, FS_OP_WRITE);
-	ck_assert_uint_ne(op->flags & FS_F_LOCK_BYTES, 0);
-	ck_assert_uint_eq(op->lock_token, 60);
-	context.pid = getpid();
-	(void)start_write(other, BOB);
-	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
+	(void)start_flock(open_file(), ALICE, LOCK_EX);
+	(void)start_write(open_other_file(PID + 1), BOB);
+	report_break(1, 55);
+	answer(0, 0, is_older ? 54 : 55);
+	ck_assert_int_eq(start_write(open_other_file(PID), ALICE)->err, is_older ? ESTALE : 1);
+}
+END_TEST
+
+START_TEST(test_the_conversion_of_a_broken_lock_fails)
+{
+	struct file *f = locked_file();
+	struct call *c = start_flock(f, ALICE, LOCK_SH);
+
+	if (_i == 0) {
+		report_break(1, 55);
+	} else {
+		locks_lose_all(&m);
+		answer(1, RFS_ESESSION, 0);
+	}
+	ck_assert_int_eq(c->err, ESTALE);
+	ck_assert_int_eq(start_write(f, ALICE)->err, ESTALE);
+}
+END_TEST
+
+START_TEST(test_a_hidden_caller_is_fenced_only_by_a_hidden_holder)
+{
+	const bool is_hidden = _i == 0;
+
+	context.pid = is_hidden ? 0 : PID;
+	(void)start_flock(file_new(&m, INO, O_RDWR, context.pid), ALICE, LOCK_EX);
+	answer(0, 0, 50);
+	locks_lose_all(&m);
+	ck_assert_int_eq(start_write(open_other_file(0), BOB)->err, is_hidden ? ESTALE : 1);
+}
+END_TEST
+
+START_TEST(test_a_lost_lock_of_pid_1_does_not_fence_its_descendants)
+{
+	context.pid = parent_pid = 1;
+	child_pid = PID;
+	(void)start_flock(file_new(&m, INO, O_RDWR, 1), ALICE, LOCK_EX);
+	answer(0, 0, 50);
+	locks_lose_all(&m);
+	ck_assert_int_eq(start_write(open_other_file(1), ALICE)->err, ESTALE);
+	ck_assert_int_eq(start_write(open_other_file(PID), BOB)->err, 1);
 }
 END_TEST
 
@@ -335,7 +376,7 @@ START_TEST(test_a_closed_lock_ends_after_the_truncation_that_began_under_it)
 
 	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
 	file_release(&m, locked);
-	ck_assert_uint_eq(expect_sent(1, FS_OP_SETATTR)->lock_token, 50);
+	ck_assert_uint_gt(expect_sent(1, FS_OP_SETATTR)->fence.len, 0);
 	answer(1, fails ? RFS_EUNKNOWN : 0, 0);
 	(void)expect_sent(2, FS_OP_UNLOCK);
 	file_release(&m, f);
@@ -343,104 +384,57 @@ START_TEST(test_a_closed_lock_ends_after_the_truncation_that_began_under_it)
 }
 END_TEST
 
-/* Open the file with O_TRUNC in another process, which first takes a lock if `token` is not 0. */
-static struct file *truncate_as_bob(uint64_t token)
-{
-	struct file *f;
-
-	context.pid = PID + 1;
-	if (token != 0) {
-		(void)start_flock(file_new(&m, INO, O_RDONLY, context.pid), BOB, LOCK_SH);
-		answer(n_sent - 1, 0, token);
-	}
-	f = file_new(&m, INO, O_WRONLY | O_TRUNC, context.pid);
-	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
-	context.pid = PID;
-	return f;
-}
-
 START_TEST(test_a_write_under_a_lost_lock_does_not_send_the_truncation_of_another_process)
 {
-	const bool is_broken = (_i & 1) != 0; /* only the nodes know that */
-	const uint64_t token = (_i & 2) != 0 ? 60 : 0;
-	struct file *lost = locked_file(), *f;
-	struct call *c;
-	size_t n;
+	struct file *lost = locked_file(), *f = file_new(&m, INO, O_WRONLY | O_TRUNC, PID + 1);
 
-	if (!is_broken)
-		locks_lose_all(&m);
-	f = truncate_as_bob(token);
-	n = n_sent;
-	m.messages.current = 1;
-	c = start_write(lost, ALICE);
-	if (is_broken) {
-		ck_assert_uint_eq(expect_sent(n, FS_OP_SETATTR)->lock_token, 50);
-		answer(n++, -ESTALE, 0);
-	}
-	ck_assert_int_eq(c->err, ESTALE);
+	locks_lose_all(&m);
+	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
+	ck_assert_int_eq(start_write(lost, ALICE)->err, ESTALE);
 	ck_assert_int_eq(f->truncation.state, TRUNCATION_PENDING);
 	context.pid = f->pid;
 	(void)start_write(f, BOB);
-	ck_assert_uint_ne(expect_sent(n, FS_OP_WRITE)->flags & FS_F_TRUNC, 0);
-	ck_assert_uint_eq(sent[n].op.lock_token, token);
+	ck_assert_uint_ne(expect_sent(1, FS_OP_WRITE)->flags & FS_F_TRUNC, 0);
 }
 END_TEST
 
-START_TEST(test_a_truncation_before_the_write_of_another_holder_has_the_older_token)
+START_TEST(test_a_truncation_of_the_holder_stays_refused_after_it_has_closed_the_lost_lock)
 {
-	struct file *locked = locked_file();
+	struct file *lost = locked_file(), *f = file_new(&m, INO + 1, O_WRONLY | O_TRUNC, _i == 0 ? PID : PID + 1);
 
-	(void)truncate_as_bob(_i == 0 ? 40 : 60);
-	m.messages.current = 1;
-	(void)start_write(locked, ALICE);
-	ck_assert_uint_eq(expect_sent(2, FS_OP_SETATTR)->lock_token, _i == 0 ? 40 : 50);
-	answer(2, _i == 0 ? -ESTALE : 0, 0);
-	ck_assert_uint_eq(expect_sent(3, FS_OP_WRITE)->lock_token, 50);
-}
-END_TEST
-
-START_TEST(test_the_end_of_a_lost_lock_spares_a_truncation_under_the_next_lock)
-{
-	struct file *lost = locked_file(), *f = file_new(&m, INO, O_WRONLY | O_TRUNC, PID);
-
-	locks_lose_all(&m);
-	(void)start_flock(open_file(), BOB, LOCK_EX);
-	answer(n_sent - 1, 0, 60);
 	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
+	locks_lose_all(&m);
 	file_release(&m, lost);
 	file_release(&m, f);
-	ck_assert_uint_eq(expect_sent(n_sent - 1, FS_OP_SETATTR)->lock_token, 60);
+	ck_assert_uint_eq(n_sent, _i == 0 ? 1 : 2);
 }
 END_TEST
 
-/* flock(2) may give the old lock up before it gets the new one. */
-START_TEST(test_a_flock_that_is_being_converted_cannot_be_lost)
+/* flock(2) may give the shared lock up before it gets the exclusive one. */
+START_TEST(test_a_flock_that_is_being_upgraded_cannot_be_lost)
 {
-	struct file *f = locked_file();
-	struct call *c = start_flock(f, ALICE, LOCK_SH);
+	struct file *f = open_file();
+	struct call *c;
 
+	(void)start_flock(f, ALICE, LOCK_SH);
+	answer(0, 0, 50);
+	c = start_flock(f, ALICE, LOCK_EX);
 	locks_lose_all(&m);
 	answer(1, 0, 60);
 	ck_assert_int_eq(c->err, 0);
 	(void)start_write(f, ALICE);
-	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->lock_token, 60);
+	(void)expect_sent(2, FS_OP_WRITE);
 }
 END_TEST
 
 START_TEST(test_a_failed_conversion_drops_the_lock)
 {
 	struct file *f = locked_file();
-	struct call *c;
+	struct call *c = start_flock(f, ALICE, LOCK_SH);
 
-	c = start_flock(f, ALICE, LOCK_SH);
-	/* Before the reply to the lock request, the mount does not know whether the file has the
-	 * old lock or the new one. So it sends a write without a token. */
-	(void)start_write(f, BOB);
-	expect_session_alone(2);
 	answer(1, -EAGAIN, 0);
 	ck_assert_int_eq(c->err, EAGAIN);
-	(void)start_write(f, BOB);
-	ck_assert_uint_eq(expect_sent(3, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
+	ck_assert_ptr_null(f->inode->locks);
 }
 END_TEST
 
@@ -460,9 +454,9 @@ START_TEST(test_a_handle_that_lost_its_lock_changes_nothing_until_it_unlocks)
 	ck_assert_int_eq(c->err, 0);
 	ck_assert_uint_eq(n_sent, 1);
 	(void)start_write(f, BOB);
-	ck_assert_uint_eq(expect_sent(1, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
+	(void)expect_sent(1, FS_OP_WRITE);
 	(void)start_write(other, BOB);
-	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
+	(void)expect_sent(2, FS_OP_WRITE);
 }
 END_TEST
 
@@ -552,55 +546,8 @@ START_TEST(test_a_lock_that_may_be_held_is_unlocked_at_close)
 	ck_assert_int_eq(c->err, ETIMEDOUT);
 	c = start_write(f, ALICE);
 	(void)expect_sent(1, FS_OP_WRITE);
-	expect_session_alone(1);
 	c = start_close(f, ALICE);
 	(void)expect_sent(2, FS_OP_UNLOCK);
-}
-END_TEST
-
-/* ---- writes of other threads during an unlock ---- */
-
-/* Release a lock with flock(2), fcntl(2) or close(2), or (if `way` is 1) make it a shared lock. */
-static struct call *give_up(struct file *f, int way)
-{
-	switch (way) {
-	case 0: return start_flock(f, ALICE, LOCK_UN);
-	case 1: return start_flock(f, ALICE, LOCK_SH);
-	case 2: return start_range(f, ALICE, F_UNLCK, false);
-	default: return start_close(f, ALICE);
-	}
-}
-
-START_TEST(test_unlocking_waits_for_writes_with_the_token_and_later_writes_have_none)
-{
-	struct file *f = open_file();
-	struct call *before, *after, *c;
-
-	if (_i < 2)
-		(void)start_flock(f, ALICE, LOCK_EX);
-	else
-		(void)start_range(f, ALICE, F_WRLCK, false);
-	answer(0, 0, 50);
-	before = start_write(f, ALICE);
-	ck_assert_uint_eq(expect_sent(1, FS_OP_WRITE)->lock_token, 50);
-	c = give_up(f, _i);
-	ck_assert_uint_eq(n_sent, 2);
-	after = start_write(f, ALICE);
-	(void)expect_sent(2, FS_OP_WRITE);
-	expect_session_alone(2);
-	answer(1, 0, 0);
-	ck_assert_int_eq(before->err, 0);
-	(void)expect_sent(3, _i == 1 ? FS_OP_LOCK : FS_OP_UNLOCK);
-	(void)start_write(f, ALICE);
-	(void)expect_sent(4, FS_OP_WRITE);
-	expect_session_alone(4);
-	answer(3, 0, _i == 1 ? 60 : 0);
-	ck_assert_int_eq(c->err, 0);
-	answer(2, 0, 0);
-	ck_assert_int_eq(after->err, 0);
-	(void)start_write(f, ALICE);
-	ck_assert_uint_eq(expect_sent(5, FS_OP_WRITE)->lock_token, _i == 1 ? 60 : 0);
-	ck_assert_uint_eq((sent[5].op.flags & FS_F_FENCED) != 0, _i == 1);
 }
 END_TEST
 
@@ -613,7 +560,7 @@ START_TEST(test_a_file_stays_usable_if_the_session_ends_during_an_unlock)
 	answer(1, RFS_ESESSION, 0);
 	ck_assert_int_eq(c->err, 0);
 	(void)start_write(f, ALICE);
-	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
+	(void)expect_sent(2, FS_OP_WRITE);
 }
 END_TEST
 
@@ -633,9 +580,7 @@ START_TEST(test_the_later_of_a_lock_and_an_unlock_decides_what_is_held)
 		answer(1, 0, 0);
 		answer(2, 0, _i == 2 ? 2000 : 900);
 	}
-	(void)start_write(f, ALICE);
-	ck_assert_uint_eq(expect_sent(3, FS_OP_WRITE)->lock_token, _i % 2 == 0 ? 2000 : 0);
-	ck_assert_uint_eq((sent[3].op.flags & FS_F_FENCED) != 0, _i % 2 == 0);
+	ck_assert_int_eq(held_lock_find(f->inode, ALICE, true) != NULL, _i % 2 == 0);
 }
 END_TEST
 
@@ -771,25 +716,24 @@ START_TEST(test_the_cluster_grants_a_shared_lock_if_the_outage_ends_during_the_r
 END_TEST
 
 /* Rule K7 of docs/internals/leases.md. */
-START_TEST(test_a_shared_lock_whose_claim_was_refused_reads_no_newer_version)
+START_TEST(test_a_shared_lock_whose_claim_was_refused_is_lost)
 {
 	struct file *f = open_file();
 	struct fuse_file_info fi = info_of(f, ALICE);
-	const bool is_newer = _i == 1;
 	const struct fs_result res = {
 	        .has_attr = true,
-	        .attr = {.ino = INO, .mode = S_IFREG, .nlink = 1, .version = is_newer ? 51 : 50}};
+	        .attr = {.ino = INO, .mode = S_IFREG, .nlink = 1, .version = 51}};
 	struct call *reading = new_call();
 
 	(void)start_range(f, ALICE, F_RDLCK, false);
 	answer(0, 0, 50);
-	lock_on_unclaimed(&m, INO, ALICE);
+	lock_on_unclaimed(&m, &(struct fs_op){FS_OP_LOCK, FS_F_LOCK_BYTES, INO, .lock_owner = ALICE});
 	answer(1, 0, 0);
 	op_read(req_of(reading), INO, 1, 0, &fi);
 	(void)expect_sent(2, FS_OP_READ);
 	sent[2].used = false;
 	sent[2].cb(sent[2].ctx, &res);
-	ck_assert_int_eq(reading->err, is_newer ? ESTALE : 0);
+	ck_assert_int_eq(reading->err, ESTALE);
 	ck_assert_int_eq(start_range(f, ALICE, F_WRLCK, false)->err, EAGAIN);
 }
 END_TEST
@@ -802,18 +746,16 @@ int main(void)
 	int failed;
 
 	tcase_add_checked_fixture(tc, setup, teardown);
-	tcase_add_test(tc, test_a_write_through_a_locked_handle_carries_its_token);
-	tcase_add_test(tc, test_a_write_of_a_process_with_a_range_carries_that_token);
+	tcase_add_test(tc, test_after_a_break_the_changes_of_the_holder_fail_and_the_others_are_repeated);
+	tcase_add_loop_test(tc, test_a_break_fences_only_the_locks_that_are_older, 0, 2);
+	tcase_add_loop_test(tc, test_the_conversion_of_a_broken_lock_fails, 0, 2);
+	tcase_add_loop_test(tc, test_a_hidden_caller_is_fenced_only_by_a_hidden_holder, 0, 2);
+	tcase_add_test(tc, test_a_lost_lock_of_pid_1_does_not_fence_its_descendants);
 	tcase_add_test(tc, test_a_child_of_a_lost_lock_does_not_use_the_lock_of_the_next_holder);
-	tcase_add_loop_test(tc, test_a_closed_lock_ends_after_the_truncation_that_began_under_it, 0,
-	                    2);
-	tcase_add_loop_test(
-	        tc, test_a_write_under_a_lost_lock_does_not_send_the_truncation_of_another_process,
-	        0, 4);
-	tcase_add_loop_test(
-	        tc, test_a_truncation_before_the_write_of_another_holder_has_the_older_token, 0, 2);
-	tcase_add_test(tc, test_the_end_of_a_lost_lock_spares_a_truncation_under_the_next_lock);
-	tcase_add_test(tc, test_a_flock_that_is_being_converted_cannot_be_lost);
+	tcase_add_loop_test(tc, test_a_closed_lock_ends_after_the_truncation_that_began_under_it, 0, 2);
+	tcase_add_test(tc, test_a_write_under_a_lost_lock_does_not_send_the_truncation_of_another_process);
+	tcase_add_loop_test(tc, test_a_truncation_of_the_holder_stays_refused_after_it_has_closed_the_lost_lock, 0, 2);
+	tcase_add_test(tc, test_a_flock_that_is_being_upgraded_cannot_be_lost);
 	tcase_add_test(tc, test_a_failed_conversion_drops_the_lock);
 	tcase_add_test(tc, test_a_handle_that_lost_its_lock_changes_nothing_until_it_unlocks);
 	tcase_add_test(tc, test_a_waiting_lock_request_is_repeated_in_the_next_session);
@@ -821,9 +763,6 @@ int main(void)
 	tcase_add_test(tc, test_release_unlocks_the_whole_file);
 	tcase_add_test(tc, test_an_unanswered_unlock_is_repeated);
 	tcase_add_test(tc, test_a_lock_that_may_be_held_is_unlocked_at_close);
-	tcase_add_loop_test(
-	        tc, test_unlocking_waits_for_writes_with_the_token_and_later_writes_have_none, 0,
-	        4);
 	tcase_add_test(tc, test_a_file_stays_usable_if_the_session_ends_during_an_unlock);
 	tcase_add_loop_test(tc, test_the_later_of_a_lock_and_an_unlock_decides_what_is_held, 0, 4);
 	tcase_add_test(tc, test_a_lock_request_waits_for_the_unlock_of_a_closed_descriptor);
@@ -831,8 +770,7 @@ int main(void)
 	tcase_add_test(tc, test_any_signal_ends_the_wait_for_a_lock);
 	tcase_add_test(tc, test_getlk_reports_the_conflicting_lock);
 	tcase_add_test(tc, test_the_cluster_grants_a_shared_lock_if_the_outage_ends_during_the_request);
-	tcase_add_loop_test(tc, test_a_shared_lock_whose_claim_was_refused_reads_no_newer_version,
-	                    0, 2);
+	tcase_add_test(tc, test_a_shared_lock_whose_claim_was_refused_is_lost);
 	suite_add_tcase(s, tc);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

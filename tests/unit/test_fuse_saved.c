@@ -100,7 +100,7 @@ static void fill_mount(struct mount *m)
 	buf_printf(&f->reading.bytes, "kept");
 	m->reading_bytes = f->reading.bytes.len;
 	f->truncation = (struct truncation){TRUNCATION_FAILED, .version = 3};
-	lock->token = 50;
+	lock->token = lock->since_index = 50;
 	lock_ranges_add(&lock->ranges, 0, lock_range_end(0, 0));
 	pages_restore(m, f->inode, &(struct pages){.version = 3, .was_read = true});
 	m->client->session.state = SESSION_OPEN;

@@ -150,16 +150,16 @@ START_TEST(test_after_a_refused_cover_the_request_goes_to_the_leader)
 }
 END_TEST
 
-START_TEST(test_a_write_without_an_answer_ends_the_cover_whose_token_it_has)
+START_TEST(test_a_write_without_an_answer_ends_the_cover)
 {
-	const struct fs_op write = {FS_OP_WRITE, FS_F_FENCED | FS_F_LOCK_BYTES, INO,
-	                            .lock_owner = 1, .lock_token = 7};
+	const struct fs_op write = {FS_OP_WRITE, .ino = INO};
 	struct client_req *r;
 	struct got g;
 
 	begin_with_right(EXCLUSIVE);
 	lock_under_cover(1);
 	r = client_submit(client, &write, LONG_MS, on_answer, &g);
+	client_bind_to_session(r);
 	req_number(r, 3);
 	r->maybe = true;
 	ck_assert_int_eq(ask(range_op(FS_OP_UNLOCK, EXCLUSIVE, 1, 0, 0)), 1);
@@ -213,7 +213,7 @@ int main(void)
 	tcase_add_test(t, test_an_idle_cover_is_released_and_the_right_stays);
 	tcase_add_test(t, test_shared_locks_do_not_keep_a_cover);
 	tcase_add_test(t, test_after_a_refused_cover_the_request_goes_to_the_leader);
-	tcase_add_test(t, test_a_write_without_an_answer_ends_the_cover_whose_token_it_has);
+	tcase_add_test(t, test_a_write_without_an_answer_ends_the_cover);
 	tcase_add_test(t, test_the_shared_right_allows_only_a_limited_number_of_shared_locks);
 	tcase_add_test(t, test_after_the_cache_lease_a_read_waits_for_the_claim_of_its_lock);
 	return run_suite(s);

@@ -44,6 +44,7 @@ static struct fs_op with_others(struct fs_op op, bool are_set)
 		const struct fs_arg other = {.at = f->at, .size = f->size, .len_at = f->len_at};
 
 		if (f->at < offsetof(struct fs_op, ino) || is_arg(op.kind, f) ||
+		    f->at == offsetof(struct fs_op, fence.p) ||
 		    (f->at == offsetof(struct fs_op, at) && fs_op_has(op.kind, FS_READS_PAST)))
 			continue;
 		if (f->type == FIELD_BYTES)

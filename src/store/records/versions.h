@@ -112,8 +112,8 @@ enum store_feature {
 	 * it can search far fewer than ETCD_SEARCHED_MAX names if they are directories, or have long paths. */
 	FEATURE_SEARCH_ALLOWANCE = FS_VERSION_1_3,
 
-	/* In earlier protocol versions, a session does not record the breaks of its locks, and an heir does not inherit
-	 * the lock of a file that has changed. */
+	/* In earlier protocol versions, a session does not record the breaks of its locks. And a suspended session
+	 * loses all its locks of a file if the file changes, or if another session takes one of them. */
 	FEATURE_FENCES = FS_VERSION_2_0,
 };
 

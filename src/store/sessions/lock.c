@@ -20,7 +20,7 @@
  * A cover (FS_F_COVER) blocks every request but the claims of its own session.
  *
  * The locks of a suspended session block nobody. A grant that conflicts with one of them removes all
- * locks of that session from the file.
+ * locks of that owner from the file.
  *
  * All nodes must grant the same locks. A decision depends only on the records of one inode, except
  * for -EDEADLK and passes_queue(). Those two are decided when the request arrives; its record keeps
@@ -203,12 +203,13 @@ int lock_map(struct store *s, const struct lock_file *f, uint64_t session)
 
 /* ---- the locks of suspended sessions ---- */
 
-static void remove_suspended(struct store *s, struct lock_file *f, uint64_t session)
+static void remove_suspended(struct store *s, struct lock_file *f, struct record_lock lost)
 {
+	const bool spares_other_owners = store_has(s, FEATURE_FENCES);
 	struct lock *l, *next;
 
 	DL_FOREACH_SAFE (f->suspended, l, next) {
-		if (l->r.session == session)
+		if (spares_other_owners ? lock_same_owner(&l->r, &lost) : l->r.session == lost.session)
 			lock_remove(s, f, l);
 	}
 }
@@ -233,7 +234,7 @@ static void displace_suspended(struct store *s, struct lock_file *f, const struc
 
 	while (l != NULL) {
 		if (would_have_blocked(s, l, ask)) {
-			remove_suspended(s, f, l->r.session);
+			remove_suspended(s, f, l->r);
 			l = f->suspended;
 		} else {
 			l = l->next;
