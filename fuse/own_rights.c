@@ -60,9 +60,7 @@ void rights_query_start(struct rights_query *q)
 
 void rights_query_cancel(struct rights_query *q)
 {
-	if (q->req != NULL)
-		client_cancel(q->req);
-	q->req = NULL;
+	client_cancel_and_clear(&q->req);
 }
 
 /* ---- following ---- */

@@ -40,13 +40,6 @@ static struct client_req *look_up_subdir(struct available *a, struct client *c, 
 	return client_submit(c, &op, UINT64_MAX, cb, a);
 }
 
-static void cancel_lookup(struct client_req **lookup)
-{
-	if (*lookup != NULL)
-		client_cancel(*lookup);
-	*lookup = NULL;
-}
-
 static bool is_directory(const struct fs_result *res)
 {
 	return res->err == 0 && res->has_attr && S_ISDIR(res->attr.mode);
@@ -68,7 +61,7 @@ static void on_subdir_found(void *ctx, const struct fs_result *res)
 	struct available *a = ctx;
 
 	a->root_lookup = NULL;
-	cancel_lookup(&a->local_root_lookup);
+	client_cancel_and_clear(&a->local_root_lookup);
 	if (!is_directory(res)) {
 		a->settings.on_bad_subdir(a->settings.ctx, res);
 		return;
@@ -119,7 +112,7 @@ static void begin_stale_reads(struct available *a)
 static void end_stale_reads(struct available *a)
 {
 	log_info("a quorum answers again: reads are linearizable");
-	cancel_lookup(&a->local_root_lookup);
+	client_cancel_and_clear(&a->local_root_lookup);
 	if (a->root_lookup != NULL)
 		a->state.root = 0; /* the inode from a stale read may be outdated */
 	else if (a->saver != NULL && a->state.root != 0)
@@ -365,8 +358,8 @@ int available_open(struct available **out, const struct available_shell *shell,
 void available_freeze(struct available *a)
 {
 	a->frozen = true;
-	cancel_lookup(&a->root_lookup);
-	cancel_lookup(&a->local_root_lookup);
+	client_cancel_and_clear(&a->root_lookup);
+	client_cancel_and_clear(&a->local_root_lookup);
 }
 
 void available_stop(struct available *a, void (*stopped)(void *ctx), void *ctx)

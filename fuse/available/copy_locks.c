@@ -42,9 +42,7 @@ void copy_locks_list(struct copy_locks *l)
 
 void copy_locks_cancel(struct copy_locks *l)
 {
-	if (l->req != NULL)
-		client_cancel(l->req);
-	l->req = NULL;
+	client_cancel_and_clear(&l->req);
 	l->index = 0;
 	inode_set_clear(&l->locked);
 }

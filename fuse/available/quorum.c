@@ -210,8 +210,7 @@ const struct buf *quorum_last_space(const struct quorum_monitor *q)
 
 void quorum_stop(struct quorum_monitor *q)
 {
-	if (q->read != NULL)
-		client_cancel(q->read);
+	client_cancel_and_clear(&q->read);
 	end_survey(q);
 	q->shell.free_timer(q->timer);
 	buf_free(&q->space);

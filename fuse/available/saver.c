@@ -325,9 +325,7 @@ static void commit_update(struct saver *s)
 static void abandon_update(struct saver *s)
 {
 	copy_locks_cancel(&s->locks);
-	if (s->root_check != NULL)
-		client_cancel(s->root_check);
-	s->root_check = NULL;
+	client_cancel_and_clear(&s->root_check);
 	for (size_t i = 0; i < FETCHES_MAX; i++)
 		fetch_cancel(&s->fetches[i]);
 	copy_update_clear(&s->update);

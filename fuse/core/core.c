@@ -120,23 +120,16 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 	}
 }
 
-static void cancel_request(struct client_req **sent)
-{
-	if (*sent != NULL)
-		client_cancel(*sent);
-	*sent = NULL;
-}
-
 void mount_close(struct mount *m)
 {
 	rfs_check(!m->closing);
 	m->closing = true;
 	requests_abandon(m);
 	virtual_abandon(m);
-	cancel_request(&m->in_use.sent);
-	cancel_request(&m->lost.root_lookup);
-	cancel_request(&m->writing.sent);
-	cancel_request(&m->pages.probe);
+	client_cancel_and_clear(&m->in_use.sent);
+	client_cancel_and_clear(&m->lost.root_lookup);
+	client_cancel_and_clear(&m->writing.sent);
+	client_cancel_and_clear(&m->pages.probe);
 	lock_probes_cancel(m);
 	top_query_stop(m);
 	client_on_drop(m->client, NULL, NULL);

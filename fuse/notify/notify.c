@@ -667,9 +667,7 @@ void notify_pause(struct notify *n)
 	if (n->watch != NULL)
 		client_watch_end(n->watch);
 	n->watch = NULL;
-	if (n->question != NULL)
-		client_cancel(n->question);
-	n->question = NULL;
+	client_cancel_and_clear(&n->question);
 	(void)uv_timer_stop(&n->question_timer);
 }
 

@@ -83,9 +83,7 @@ void program_stop(struct program *p, int status)
 	 * failed handover, they still belong to the old process. */
 	if (p->ready)
 		service_discard();
-	if (p->request != NULL)
-		client_cancel(p->request);
-	p->request = NULL;
+	client_cancel_and_clear(&p->request);
 	if (p->probe != NULL)
 		probe_end(p->probe);
 	p->probe = NULL;

@@ -240,6 +240,13 @@ void client_hold_confirmations(struct client *c, bool hold);
 
 /* Free a request without calling its callback. A change may still take effect. */
 void client_cancel(struct client_req *r);
+/* Cancel *r unless it is NULL, and set it to NULL. */
+static inline void client_cancel_and_clear(struct client_req **r)
+{
+	if (*r != NULL)
+		client_cancel(*r);
+	*r = NULL;
+}
 /* Give a request whose callback was not called yet another context, and a timeout that begins now. */
 void client_take_over(struct client_req *r, uint64_t timeout_ms, void *ctx);
 /* End a request as if its deadline had passed. The next turn of the loop calls its callback. */

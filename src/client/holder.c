@@ -39,16 +39,11 @@ static void cancel_requests(struct holder *h)
 		client_abandon_lock(h->request);
 	else if (h->request != NULL)
 		client_cancel(h->request);
-	if (h->lock_check != NULL)
-		client_cancel(h->lock_check);
-	if (h->path_check != NULL)
-		client_cancel(h->path_check);
-	h->request = h->lock_check = h->path_check = NULL;
-	for (struct holder_renewal *r = h->renewals; r < h->renewals + HOLDER_RENEWALS_MAX; r++) {
-		if (r->request != NULL)
-			client_cancel(r->request);
-		r->request = NULL;
-	}
+	h->request = NULL;
+	client_cancel_and_clear(&h->lock_check);
+	client_cancel_and_clear(&h->path_check);
+	for (struct holder_renewal *r = h->renewals; r < h->renewals + HOLDER_RENEWALS_MAX; r++)
+		client_cancel_and_clear(&r->request);
 }
 
 static void end_with(struct holder *h, int err)

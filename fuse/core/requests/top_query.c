@@ -149,9 +149,6 @@ void top_query_start(struct mount *m)
 
 void top_query_stop(struct mount *m)
 {
-	if (m->top.query != NULL)
-		client_cancel(m->top.query);
-	if (m->top.space_query != NULL)
-		client_cancel(m->top.space_query);
-	m->top.query = m->top.space_query = NULL;
+	client_cancel_and_clear(&m->top.query);
+	client_cancel_and_clear(&m->top.space_query);
 }
