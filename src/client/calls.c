@@ -357,11 +357,6 @@ bool client_is_in_crowd(const struct client *c)
 	return crowd_surrounds(&c->leader);
 }
 
-bool client_lease_shows_quorum(const struct client *c)
-{
-	return crowd_surrounds(&c->leader) && lease_is_undisturbed(&c->lease);
-}
-
 void client_ask_leader(struct client_req *r)
 {
 	r->needs_leader = true;

@@ -227,9 +227,6 @@ void client_ask_leader(struct client_req *r);
  * clients (crowd.h). The read is still linearizable. */
 void client_set_background(struct client_req *r);
 bool client_is_in_crowd(const struct client *c); /* whether the leader has many clients */
-/* Whether the leader has many clients, and the renewals of the cache lease show that a quorum answers. False while a
- * program waits for an answer. */
-bool client_lease_shows_quorum(const struct client *c);
 
 /* Call `cb` whenever the cache drops an object (model/object.h). `is_revoked`: a change of the object
  * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next. */

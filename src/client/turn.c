@@ -288,7 +288,7 @@ void client_turn(struct client *c)
 	/* For the leader, receiving a packet costs more than processing the messages in it. So if the leader has many
 	 * clients, send the periodic messages (keep-alives, mount reports and roster requests) in the same packet as
 	 * the next renewal of the cache lease. */
-	reports_wait = !renews && client_lease_shows_quorum(c);
+	reports_wait = !renews && crowd_surrounds(&c->leader) && lease_is_undisturbed(&c->lease);
 	if (renews && crowd_surrounds(&c->leader))
 		session_keep_alive_early(&c->session);
 	nearest_work(&c->nearest);

@@ -9,8 +9,7 @@ struct cache;
 /* Whether the cache proves that the change `op` would succeed and alter nothing. The cache lease must be valid.
  *
  * A directory that etcd's API has created is removed with its last key, unless it has been changed. So a change of such
- * a directory is never redundant. Before protocol version 9, the mount cannot recognize these directories, and sends
- * the changes of all directories. */
+ * a directory is never redundant. */
 bool redundant_is_proven(struct cache *c, const struct fs_op *op);
 
 #endif
