@@ -6,7 +6,6 @@
 #include <uv.h>
 #include "core/state/mount_state.h"
 
-struct available;
 struct linux_mount;
 struct notify;
 struct probe;
@@ -84,10 +83,9 @@ struct linux_mount {
 	uv_close_cb pages_closed;
 	struct submounts submounts;
 	struct crash_journal journal;
-	uv_timer_t status_timer;     /* see status_name.h */
-	struct probe *status_probe;  /* NULL: none is running */
-	struct available *available; /* NULL without -o read=available */
-	struct notify *notify;       /* NULL without -o notify */
+	uv_timer_t status_timer;    /* see status_name.h */
+	struct probe *status_probe; /* NULL: none is running */
+	struct notify *notify;      /* NULL without -o notify */
 
 	/* The unanswered requests of the previous process. mount_adopt() loads them, and mount_serve() starts them. */
 	struct reader saved_requests;

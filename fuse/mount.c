@@ -182,7 +182,7 @@ static void on_session_ended(struct linux_mount *m)
 
 void mount_update_available(struct mount *m)
 {
-	struct available_state state = available_state(linux_mount_of(m)->available);
+	struct available_state state = available_state(m->available);
 	struct notify *notify = linux_mount_of(m)->notify;
 
 	if (notify != NULL && state.stale && !m->stale)
@@ -229,7 +229,6 @@ static struct linux_mount *mount_new(uv_loop_t *loop, struct client *c,
 	                                  .kernel_drops_names = submounts_kernel_drops_names()};
 
 	m->loop = loop;
-	m->available = s->available;
 	m->protocol.acl = s->options->acl;
 	m->protocol.idmap = s->options->idmap == IDMAP_ON ||
 	                    (s->options->idmap == IDMAP_DEFAULT && s->options->allow_other &&
@@ -237,6 +236,7 @@ static struct linux_mount *mount_new(uv_loop_t *loop, struct client *c,
 	m->on_ended = s->on_ended;
 	m->ctx = s->ctx;
 	mount_init(&m->core, &setup);
+	m->core.available = s->available;
 	return m;
 }
 
@@ -383,8 +383,8 @@ int mount_adopt(struct mount **out, uv_loop_t *loop, struct client *c,
 	rfs_check(kernel_mount_adopt(m->session, device) && open_device(m) == 0);
 	begin_core(m);
 	protocol_begin(m);
-	if (m->available != NULL && saved->stale)
-		available_assume_stale(m->available, (time_t)saved->stale_since_s);
+	if (m->core.available != NULL && saved->stale)
+		available_assume_stale(m->core.available, (time_t)saved->stale_since_s);
 	*out = &m->core;
 	return 0;
 }
@@ -396,7 +396,7 @@ void mount_serve(struct mount *core)
 	uv_update_time(m->loop);
 	client_await_session(core->client, false);
 	start_notify(m);
-	if (m->available != NULL)
+	if (core->available != NULL)
 		mount_update_available(core);
 	resume_requests(core, m->session, m->saved_requests);
 	m->saved_requests = (struct reader){0};
@@ -431,7 +431,7 @@ static void begin_saving(const struct linux_mount *m, struct buf *state)
 	                        .stale_since_s = m->core.stale_since_s};
 
 	if (m->core.top.state == TOP_UNKNOWN ||
-	    (m->available != NULL && !available_state(m->available).is_root_confirmed))
+	    (m->core.available != NULL && !available_state(m->core.available).is_root_confirmed))
 		s.root = 0;
 	saved_mount_begin(state, &s, m->core.options, m->core.cluster);
 }

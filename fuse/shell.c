@@ -115,13 +115,6 @@ static bool has_submounts(struct mount *m, uint64_t parent, const char *name)
 	return submounts_are_below(linux_mount_of(m), parent, name);
 }
 
-/* ---- read=available ---- */
-
-static void set_root(struct mount *m, uint64_t ino)
-{
-	available_set_root(linux_mount_of(m)->available, ino);
-}
-
 /* ---- the table of functions for the core ---- */
 
 const struct mount_shell linux_shell = {
@@ -138,12 +131,12 @@ const struct mount_shell linux_shell = {
                    .grow_file = grow_file,
                    .prune = prune_inodes,
                    .has_submounts = has_submounts},
-        .available = {.route = available_route,
-                      .note_stale_answer = available_note_stale_answer,
-                      .set_root = set_root,
-                      .read = available_read,
-                      .note_answer = available_note_answer,
-                      .put_status = available_put_status},
+        .available = {.route = available_choose_route,
+                      .read = available_read_source,
+                      .note_answer = available_note_quorum,
+                      .note_stale_answer = available_note_source,
+                      .set_root = available_set_root,
+                      .put_status = available_describe},
 };
 
 void shell_open(struct linux_mount *m)

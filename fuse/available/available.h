@@ -100,13 +100,4 @@ void available_note_source(struct available *a);
 /* Append the lines of .raft/status that describe the source. */
 void available_describe(const struct available *a, struct buf *b);
 
-/* ---- linux_shell.c: the same five functions, for the struct available of a struct linux_mount ---- */
-
-enum available_route available_route(const struct mount *m, const struct fs_op *op);
-struct client_req *available_read(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
-                                  struct fs_result *res, client_cb cb, void *ctx);
-void available_note_answer(struct mount *m);
-void available_note_stale_answer(struct mount *m);
-void available_put_status(const struct mount *m, struct buf *b);
-
 #endif

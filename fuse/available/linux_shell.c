@@ -1,8 +1,5 @@
-/* With -o read=available, a mount keeps serving reads during an outage. This file connects the mount to the module that
- * does so (available.h). It also uses libuv to provide the module's timers and threads (struct available_shell in
- * shell.h). */
+/* Uses libuv to provide the timers and threads of -o read=available (struct available_shell in shell.h). */
 #include <stdlib.h>
-#include "../linux_mount.h"
 #include "available.h"
 #include "../../src/base/clock.h"
 #include "../../src/base/mem.h"
@@ -117,32 +114,4 @@ int available_start(struct available **out, uv_loop_t *loop, const struct availa
 	                                      .disk = &copy_disk_posix};
 
 	return available_open(out, &shell, s, err);
-}
-
-/* ---- the functions that the mount's core calls through struct mount_available ---- */
-
-enum available_route available_route(const struct mount *m, const struct fs_op *op)
-{
-	return available_choose_route(linux_mount_of(m)->available, op);
-}
-
-struct client_req *available_read(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
-                                  struct fs_result *res, client_cb cb, void *ctx)
-{
-	return available_read_source(linux_mount_of(m)->available, op, timeout_ms, res, cb, ctx);
-}
-
-void available_note_answer(struct mount *m)
-{
-	available_note_quorum(linux_mount_of(m)->available);
-}
-
-void available_note_stale_answer(struct mount *m)
-{
-	available_note_source(linux_mount_of(m)->available);
-}
-
-void available_put_status(const struct mount *m, struct buf *b)
-{
-	available_describe(linux_mount_of(m)->available, b);
 }

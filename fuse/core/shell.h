@@ -11,6 +11,7 @@
 #include "../../src/client/client.h"
 #include "../../src/model/source.h"
 
+struct available;
 struct fuse_req;
 struct mount;
 
@@ -46,7 +47,7 @@ enum call_kind {
 
 enum available_route {
 	AVAILABLE_CLUSTER, /* send the operation to the cluster, as usual */
-	/* Read from this host's own node or its copy of the files, which may be stale (available_read()). */
+	/* Read from this host's own node or its copy of the files, which may be stale (mount_available.read). */
 	AVAILABLE_SOURCE,
 	AVAILABLE_REFUSE, /* the operation needs a quorum: fail it with RFS_ENOQUORUM */
 	/* Queue the operation until the inode of the mounted directory is known. */
@@ -176,13 +177,13 @@ struct mount_kernel {
 /* Answers reads from local data, which may be stale, while there is no quorum. These functions are called only with
  * -o read=available. available/available.h describes each of them. */
 struct mount_available {
-	enum available_route (*route)(const struct mount *m, const struct fs_op *op);
-	struct client_req *(*read)(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
+	enum available_route (*route)(const struct available *a, const struct fs_op *op);
+	struct client_req *(*read)(struct available *a, const struct fs_op *op, uint64_t timeout_ms,
 	                           struct fs_result *res, client_cb cb, void *ctx);
-	void (*note_answer)(struct mount *m);
-	void (*note_stale_answer)(struct mount *m);
-	void (*set_root)(struct mount *m, uint64_t ino);
-	void (*put_status)(const struct mount *m, struct buf *b);
+	void (*note_answer)(struct available *a);
+	void (*note_stale_answer)(struct available *a);
+	void (*set_root)(struct available *a, uint64_t ino);
+	void (*put_status)(const struct available *a, struct buf *b);
 };
 
 /* None of these functions calls back into the mount's core before it returns. */

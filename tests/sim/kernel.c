@@ -425,27 +425,6 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 	return dcache_expire(kernel_of(m)->dcache, ino);
 }
 
-static enum available_route choose_route(const struct mount *m, const struct fs_op *op)
-{
-	return available_choose_route(kernel_of(m)->available, op);
-}
-
-static struct client_req *read_source(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
-                                      struct fs_result *res, client_cb cb, void *ctx)
-{
-	return available_read_source(kernel_of(m)->available, op, timeout_ms, res, cb, ctx);
-}
-
-static void note_answer(struct mount *m)
-{
-	available_note_quorum(kernel_of(m)->available);
-}
-
-static void note_stale_answer(struct mount *m)
-{
-	available_note_source(kernel_of(m)->available);
-}
-
 static const struct mount_processes process_questions = {
         .has_descriptor = has_descriptor,
         .count_open_files = count_open_files,
@@ -474,10 +453,12 @@ static const struct mount_shell shell = {
                    .expire_attributes = expire_attributes,
                    .grow_file = grow_file,
                    .prune = cannot_prune},
-        .available = {.route = choose_route,
-                      .read = read_source,
-                      .note_answer = note_answer,
-                      .note_stale_answer = note_stale_answer},
+        .available = {.route = available_choose_route,
+                      .read = available_read_source,
+                      .note_answer = available_note_quorum,
+                      .note_stale_answer = available_note_source,
+                      .set_root = available_set_root,
+                      .put_status = available_describe},
 };
 
 /* ---- read=available ---- */
@@ -519,6 +500,7 @@ static void start_available(struct kernel *k, const struct available_state *old)
 
 	if (available_open(&k->available, k->available_shell, &settings, &err) != 0)
 		sim_fail(k->host->sim, "%s cannot mount: %s", k->host->name, err.msg);
+	k->mount.available = k->available;
 	if (old != NULL && old->stale)
 		available_assume_stale(k->available, old->stale_since_s);
 	on_available_change(k);

@@ -84,7 +84,7 @@ static void on_root_found(void *ctx, const struct fs_result *res)
 	m->view.root = res->attr.ino;
 	m->lost.has_root = false;
 	if (mount_reads_available(m))
-		m->shell->available.set_root(m, res->attr.ino);
+		m->shell->available.set_root(m->available, res->attr.ino);
 	going_back_look_up(m);
 }
 

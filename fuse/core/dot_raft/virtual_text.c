@@ -191,7 +191,7 @@ static void put_read_mode(const struct mount *m, struct buf *b)
 		buf_printf(b, "stale: since %.*s\n", (int)since.len, (const char *)since.data);
 	buf_free(&since);
 	if (mount_reads_available(m))
-		m->shell->available.put_status(m, b);
+		m->shell->available.put_status(m->available, b);
 }
 
 void virtual_put_status(const struct mount *m, const struct survey *s, uid_t reader, struct buf *b)

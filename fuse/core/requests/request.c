@@ -268,7 +268,7 @@ static void end_stale_read(struct request *r, const struct fs_result *res)
 	struct mount *m = r->mount;
 	struct fs_result answer;
 
-	m->shell->available.note_stale_answer(m);
+	m->shell->available.note_stale_answer(m->available);
 	m->source_is_silent = res->err == RFS_ENOQUORUM;
 	if (m->first_stale_index == 0)
 		m->first_stale_index = res->index;
@@ -284,7 +284,7 @@ static void read_stale(struct request *r, const struct fs_op *op)
 
 	r->source = SOURCE_STALE;
 	progress_keep_op(r, op);
-	sent = m->shell->available.read(m, op, stale_reads_timeout_ms(r), &res, on_result, r);
+	sent = m->shell->available.read(m->available, op, stale_reads_timeout_ms(r), &res, on_result, r);
 	if (sent != NULL)
 		progress_note_sent(r, sent);
 	else
@@ -491,7 +491,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 		locks_confirm(r->inode, res->index);
 	/* A read's reply does not prove a quorum. */
 	if (mount_reads_available(r->mount) && r->is_change && res->index != 0)
-		r->mount->shell->available.note_answer(r->mount);
+		r->mount->shell->available.note_answer(r->mount->available);
 	if (request_is_stale(r) && is_final_stale_result(r, res))
 		end_stale_read(r, res);
 	else if (res->err == RFS_EPRECONDITION && (sent->flags & FS_F_NAMED) != 0)

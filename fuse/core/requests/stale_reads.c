@@ -33,7 +33,7 @@ enum available_route stale_reads_route(const struct request *r)
 	if (r->mount->stale && r->args.op.kind == FS_OP_LOCK_TEST &&
 	    r->args.kind != REQUEST_OPTIMISTIC)
 		return AVAILABLE_REFUSE;
-	return r->mount->shell->available.route(r->mount, &r->args.op);
+	return r->mount->shell->available.route(r->mount->available, &r->args.op);
 }
 
 /* The node on this host may be down too. */

@@ -78,7 +78,7 @@ static void on_top_attr(void *ctx, const struct fs_result *res)
 	else
 		end_waiters(m, 0);
 	if (mount_reads_available(m))
-		m->shell->available.set_root(m, m->view.root);
+		m->shell->available.set_root(m->available, m->view.root);
 }
 
 static void on_no_point(void *ctx, const struct fs_result *res)

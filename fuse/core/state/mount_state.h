@@ -243,6 +243,7 @@ struct mount {
 	struct request *session_waiters; /* see WAIT_SESSION */
 
 	/* -o read=available; see available/available.h. */
+	struct available *available; /* NULL without that option */
 	bool stale;
 	time_t stale_since_s;
 	uint64_t first_stale_index;   /* log index of the first stale answer; 0: none */
