@@ -193,10 +193,9 @@ void mount_update_available(struct mount *m)
 		m->first_stale_index = 0;
 	m->stale = state.stale;
 	m->stale_since_s = state.stale_since_s;
-	/* Until the inode of subdir= is known, requests wait, with FS_ROOT_INO as a placeholder. */
-	m->view.root = state.root != 0 ? state.root : FS_ROOT_INO;
-	if (state.lacks_subdir)
-		m->top.state = TOP_UNKNOWN;
+	/* Until a quorum has named the inode of subdir=, the source's stands in, or the placeholder FS_ROOT_INO. */
+	if (m->top.state == TOP_UNKNOWN)
+		m->view.root = state.root != 0 ? state.root : FS_ROOT_INO;
 	requests_reroute(m);
 }
 
@@ -380,11 +379,14 @@ int mount_adopt(struct mount **out, uv_loop_t *loop, struct client *c,
 		return rc;
 	}
 	m->mount_id = (int)saved->mount_id;
+	m->core.view.root = s->root; /* the saved core may have an inode that no quorum has confirmed */
 	rfs_check(kernel_mount_adopt(m->session, device) && open_device(m) == 0);
 	begin_core(m);
 	protocol_begin(m);
-	if (m->core.available != NULL && saved->stale)
-		available_assume_stale(m->core.available, (time_t)saved->stale_since_s);
+	if (s->available != NULL && s->options->subdir != NULL && saved->root != 0)
+		available_set_root(s->available, saved->root);
+	if (s->available != NULL && saved->stale)
+		available_assume_stale(s->available, (time_t)saved->stale_since_s);
 	*out = &m->core;
 	return 0;
 }
@@ -430,8 +432,7 @@ static void begin_saving(const struct linux_mount *m, struct buf *state)
 	                        .stale = m->core.stale,
 	                        .stale_since_s = m->core.stale_since_s};
 
-	if (m->core.top.state == TOP_UNKNOWN ||
-	    (m->core.available != NULL && !available_state(m->core.available).is_root_confirmed))
+	if (m->core.top.state == TOP_UNKNOWN || m->core.lost.has_root)
 		s.root = 0;
 	saved_mount_begin(state, &s, m->core.options, m->core.cluster);
 }

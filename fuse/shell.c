@@ -136,6 +136,7 @@ const struct mount_shell linux_shell = {
                       .note_answer = available_note_quorum,
                       .note_stale_answer = available_note_source,
                       .set_root = available_set_root,
+                      .note_lack_of_root = available_note_lack_of_root,
                       .put_status = available_describe},
 };
 

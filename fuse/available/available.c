@@ -2,6 +2,7 @@
  * between that source and the cluster. */
 #include "available.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -21,8 +22,8 @@ struct available {
 	/* Stale reads use the local node or the saved copy: exactly one pointer is not NULL. */
 	struct client *local; /* connects only to the nodes on this host */
 	struct saver *saver;
-	/* Unanswered requests for the inode of subdir=, to the cluster and to the local node. */
-	struct client_req *root_lookup, *local_root_lookup;
+	bool awaits_root; /* no quorum has answered for subdir= yet, so the source may name its inode */
+	struct client_req *local_root_lookup; /* NULL: none is unanswered */
 };
 
 static const char *source_name(const struct available *a)
@@ -32,57 +33,43 @@ static const char *source_name(const struct available *a)
 
 /* ---- the inode of subdir= ---- */
 
-static struct client_req *look_up_subdir(struct available *a, struct client *c, client_cb cb)
-{
-	const struct fs_op op = {.kind = FS_OP_RESOLVE,
-	                         .path = fs_str_of(a->settings.options->subdir)};
-
-	return client_submit(c, &op, UINT64_MAX, cb, a);
-}
-
-static bool is_directory(const struct fs_result *res)
-{
-	return res->err == 0 && res->has_attr && S_ISDIR(res->attr.mode);
-}
-
 static void on_local_subdir_found(void *ctx, const struct fs_result *res)
 {
 	struct available *a = ctx;
 
 	a->local_root_lookup = NULL;
-	if (!is_directory(res))
+	if (res->err != 0 || !res->has_attr || !S_ISDIR(res->attr.mode))
 		return; /* the local node may not have applied the mkdir yet */
 	a->state.root = res->attr.ino;
 	a->settings.on_change(a->settings.ctx);
 }
 
-static void on_subdir_found(void *ctx, const struct fs_result *res)
+static void find_subdir_in_source(struct available *a)
 {
-	struct available *a = ctx;
+	const struct fs_op op = {FS_OP_RESOLVE, .path = fs_str_of(a->settings.options->subdir)};
 
-	a->root_lookup = NULL;
-	client_cancel_and_clear(&a->local_root_lookup);
-	if (!is_directory(res)) {
-		a->settings.on_bad_subdir(a->settings.ctx, res);
-		return;
-	}
-	available_set_root(a, res->attr.ino);
+	if (a->saver != NULL)
+		a->state.root = saver_copy(a->saver)->root;
+	else
+		a->local_root_lookup =
+		        client_submit(a->local, &op, UINT64_MAX, on_local_subdir_found, a);
 }
 
 void available_set_root(struct available *a, uint64_t ino)
 {
+	client_cancel_and_clear(&a->local_root_lookup);
+	a->awaits_root = false;
 	a->state.root = ino;
-	a->state.lacks_subdir = false;
 	if (a->saver != NULL && ino != 0)
 		saver_follow(a->saver, ino);
 	a->settings.on_change(a->settings.ctx);
 }
 
-void available_note_lack_of_subdir(struct available *a)
+void available_note_lack_of_root(struct available *a, int code)
 {
-	a->state.root = 0;
-	a->state.lacks_subdir = true;
-	a->settings.on_change(a->settings.ctx);
+	if (code == -EACCES)
+		available_delete_copy(a);
+	available_set_root(a, 0);
 }
 
 /* ---- switching ---- */
@@ -101,19 +88,15 @@ static void begin_stale_reads(struct available *a)
 	a->state.stale_since_s = a->shell.date_s(a->shell.ctx);
 	if (a->local != NULL)
 		pass_on_seen(a->settings.client, a->local);
-	if (a->root_lookup == NULL)
-		return;
-	if (a->saver != NULL)
-		a->state.root = saver_copy(a->saver)->root;
-	else
-		a->local_root_lookup = look_up_subdir(a, a->local, on_local_subdir_found);
+	if (a->awaits_root)
+		find_subdir_in_source(a);
 }
 
 static void end_stale_reads(struct available *a)
 {
 	log_info("a quorum answers again: reads are linearizable");
 	client_cancel_and_clear(&a->local_root_lookup);
-	if (a->root_lookup != NULL)
+	if (a->awaits_root)
 		a->state.root = 0; /* the inode from a stale read may be outdated */
 	else if (a->saver != NULL && a->state.root != 0)
 		saver_follow(a->saver, a->state.root); /* the cluster may have been restored */
@@ -171,7 +154,6 @@ struct available_state available_state(const struct available *a)
 {
 	struct available_state state = a->state;
 
-	state.is_root_confirmed = a->root_lookup == NULL && state.root != 0;
 	state.has_copy = a->saver != NULL;
 	state.has_saved_files = a->saver != NULL && saver_copy(a->saver)->root != 0;
 	return state;
@@ -211,7 +193,7 @@ static bool reads_history(const struct fs_op *op)
 enum available_route available_choose_route(const struct available *a, const struct fs_op *op)
 {
 	if (!a->state.stale)
-		return a->state.root != 0 || a->state.lacks_subdir ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
+		return AVAILABLE_CLUSTER;
 	if (fs_op_is_write(op->kind) || fs_op_has(op->kind, FS_NEVER_STALE) || reads_history(op))
 		return AVAILABLE_REFUSE;
 	if (a->state.root != 0)
@@ -344,10 +326,9 @@ int available_open(struct available **out, const struct available_shell *shell,
 		                      "cannot use the saved copy's directory (set -o saved=DIR)");
 	}
 	a->monitor = quorum_start(shell, s->client, s->options->patience_ms, on_quorum_change, a);
-	if (s->options->subdir != NULL && s->root == 0) {
-		a->root_lookup = look_up_subdir(a, s->client, on_subdir_found);
-	} else {
-		a->state.root = s->root != 0 ? s->root : FS_ROOT_INO;
+	a->awaits_root = s->options->subdir != NULL;
+	if (!a->awaits_root) {
+		a->state.root = FS_ROOT_INO;
 		if (a->saver != NULL)
 			saver_follow(a->saver, a->state.root);
 	}
@@ -358,7 +339,6 @@ int available_open(struct available **out, const struct available_shell *shell,
 void available_freeze(struct available *a)
 {
 	a->frozen = true;
-	client_cancel_and_clear(&a->root_lookup);
 	client_cancel_and_clear(&a->local_root_lookup);
 }
 

@@ -32,11 +32,8 @@ struct available_settings {
 	const char *mountpoint;
 	raft_id own_id;    /* the node of this host; 0: only addresses can show which one it is */
 	bool is_inherited; /* another process has made the mount, and may still use the saved copy */
-	uint64_t root;     /* the inode that it has found for subdir=; or 0 */
 	/* Called when `stale` or `root` of available_state() has changed. */
 	void (*on_change)(void *ctx);
-	/* Called if a quorum answers that subdir= is not a directory. `res` is that answer. */
-	void (*on_bad_subdir)(void *ctx, const struct fs_result *res);
 	void *ctx;
 };
 
@@ -61,20 +58,14 @@ void available_delete_copy(struct available *a);
 /* The cluster has gone back (client_opts.on_went_back). Delete the saved copy, and save a new one. With
  * subdir=, that waits for available_set_root(). */
 void available_go_back(struct available *a);
-void available_set_root(struct available *a, uint64_t ino); /* see available_state.root */
-/* After on_bad_subdir, a mount that stays must call this. The core then resolves subdir= for each request, until it
- * calls available_set_root(). */
-void available_note_lack_of_subdir(struct available *a);
 
 struct available_state {
 	bool stale;
 	time_t stale_since_s;
 	/* Inode of the mounted directory; 0: not known yet. With subdir=, a mount that starts
-	 * without a quorum gets it from the source, and the first quorum may correct it. */
+	 * without a quorum gets it from the source, until the core calls available_set_root(). */
 	uint64_t root;
-	bool is_root_confirmed; /* by a quorum */
-	bool lacks_subdir;      /* see available_note_lack_of_subdir() */
-	bool has_copy;          /* if not, the source is the local node */
+	bool has_copy; /* if not, the source is the local node */
 	bool has_saved_files;
 };
 struct available_state available_state(const struct available *a);
@@ -83,6 +74,10 @@ struct copy *available_copy(const struct available *a); /* only for reading; NUL
 void available_assume_stale(struct available *a, time_t since_s);
 
 /* ---- for struct mount_available ---- */
+
+/* A quorum has answered that `ino` is the inode of subdir=, or has refused its lookup with `code`. */
+void available_set_root(struct available *a, uint64_t ino);
+void available_note_lack_of_root(struct available *a, int code);
 
 enum available_route available_choose_route(const struct available *a, const struct fs_op *op);
 

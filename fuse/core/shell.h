@@ -183,6 +183,7 @@ struct mount_available {
 	void (*note_answer)(struct available *a);
 	void (*note_stale_answer)(struct available *a);
 	void (*set_root)(struct available *a, uint64_t ino);
+	void (*note_lack_of_root)(struct available *a, int code);
 	void (*put_status)(const struct available *a, struct buf *b);
 };
 

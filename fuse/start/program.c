@@ -290,18 +290,14 @@ int program_adapt_options(struct program *p, const struct saved_mount *saved, st
 	return 0;
 }
 
-/* An inherited mount stays, because programs are using it. */
-static bool stays_mounted(const struct program *p)
-{
-	return program_is_unattended(p) || p->inherited != NULL;
-}
-
 /* Until mount(8) has returned, it can report a mistake in its options to the user. */
 void program_fail_start(struct program *p, int status)
 {
 	const bool fails_mount_8 = !service_runs_this_process() && status == EXIT_MOUNT;
+	/* An inherited mount stays, because programs are using it. */
+	const bool stays_mounted = program_is_unattended(p) || p->inherited != NULL;
 
-	if (!stays_mounted(p) || (fails_mount_8 && !p->has_announced))
+	if (!stays_mounted || (fails_mount_8 && !p->has_announced))
 		program_stop(p, status);
 	else
 		program_become_ready(p);
@@ -457,20 +453,6 @@ static void on_available_change(void *ctx)
 	report_mount(p);
 }
 
-/* If the mount stays, first_mount.c or the core logs the reason. */
-static void on_bad_subdir(void *ctx, const struct fs_result *res)
-{
-	struct program *p = ctx;
-
-	if (!stays_mounted(p)) {
-		program_report_bad_root(p, res);
-		return;
-	}
-	if (res->err == -EACCES)
-		available_delete_copy(p->available);
-	available_note_lack_of_subdir(p->available);
-}
-
 static int start_available(struct program *p, const struct client_opts *client_opts)
 {
 	const struct available_settings settings = {
@@ -480,9 +462,7 @@ static int start_available(struct program *p, const struct client_opts *client_o
 	        .mountpoint = p->mountpoint,
 	        .own_id = p->options.id != 0 ? p->options.id : p->config.own_id,
 	        .is_inherited = p->inherited != NULL,
-	        .root = p->inherited != NULL ? p->inherited->root : 0,
 	        .on_change = on_available_change,
-	        .on_bad_subdir = on_bad_subdir,
 	        .ctx = p,
 	};
 	struct rfs_err err = {0};

@@ -458,6 +458,7 @@ static const struct mount_shell shell = {
                       .note_answer = available_note_quorum,
                       .note_stale_answer = available_note_source,
                       .set_root = available_set_root,
+                      .note_lack_of_root = available_note_lack_of_root,
                       .put_status = available_describe},
 };
 
@@ -469,16 +470,11 @@ static void on_available_change(void *kernel)
 	const struct available_state state = available_state(k->available);
 
 	k->mount.stale = state.stale;
-	k->mount.view.root = state.root != 0 ? state.root : FS_ROOT_INO;
+	if (k->mount.top.state == TOP_UNKNOWN && k->mount.top.query == NULL && state.root == 0)
+		sim_fail(k->host->sim, "%s cannot mount its directory", k->host->name);
+	if (k->mount.top.state == TOP_UNKNOWN)
+		k->mount.view.root = state.root != 0 ? state.root : FS_ROOT_INO;
 	requests_reroute(&k->mount);
-}
-
-static void on_bad_subdir(void *kernel, const struct fs_result *res)
-{
-	const struct kernel *k = kernel;
-
-	sim_fail(k->host->sim, "%s cannot mount its directory: %s", k->host->name,
-	         rfs_strerror(res->err));
 }
 
 /* `old` is the state in the mount's previous process, or NULL. */
@@ -487,20 +483,19 @@ static void start_available(struct kernel *k, const struct available_state *old)
 	/* A host of `raftctl join` recognizes its copy by its key. A fixed address stands for that key. */
 	static const struct client_opts origin = {
 	        .cluster = "sim", .n_nodes = 1, .nodes = {{.host = "key"}}};
-	const struct available_settings settings = {
-	        .options = &k->options,
-	        .client = k->host->client,
-	        .client_opts = &origin,
-	        .is_inherited = old != NULL,
-	        .root = old != NULL && old->is_root_confirmed ? old->root : 0,
-	        .on_change = on_available_change,
-	        .on_bad_subdir = on_bad_subdir,
-	        .ctx = k};
+	const struct available_settings settings = {.options = &k->options,
+	                                            .client = k->host->client,
+	                                            .client_opts = &origin,
+	                                            .is_inherited = old != NULL,
+	                                            .on_change = on_available_change,
+	                                            .ctx = k};
 	struct rfs_err err = {0};
 
 	if (available_open(&k->available, k->available_shell, &settings, &err) != 0)
 		sim_fail(k->host->sim, "%s cannot mount: %s", k->host->name, err.msg);
 	k->mount.available = k->available;
+	if (k->options.subdir != NULL && k->mount.top.state != TOP_UNKNOWN)
+		available_set_root(k->available, k->mount.view.root);
 	if (old != NULL && old->stale)
 		available_assume_stale(k->available, old->stale_since_s);
 	on_available_change(k);
@@ -647,6 +642,7 @@ void kernel_hand_over(struct kernel *k)
 {
 	const struct available_state old =
 	        k->available != NULL ? available_state(k->available) : (struct available_state){0};
+	const uint64_t root = k->mount.top.state != TOP_UNKNOWN ? k->mount.view.root : FS_ROOT_INO;
 	struct rfs_err err = {0};
 	struct buf state = {0};
 	struct reader requests;
@@ -659,6 +655,7 @@ void kernel_hand_over(struct kernel *k)
 	init_core(k, FS_ROOT_INO);
 	if (saved_core_load(&k->mount, state.data, state.len, &requests, &err) != 0)
 		sim_fail(k->host->sim, "%s refuses its own state: %s", k->host->name, err.msg);
+	k->mount.view.root = root;
 	mount_begin(&k->mount);
 	start_session(k);
 	if (k->available_shell != NULL)

@@ -45,14 +45,27 @@ static void on_top_acl(void *ctx, const struct fs_result *res)
 	end_waiters(m, res->err == -ENODATA ? 0 : res->err);
 }
 
+/* With read=available, raftfs mounts before it knows whether subdir= exists, and may still fail with its own message.
+ * Until then, only its probe of the mount point waits. */
+static bool has_waiter_for_contents(const struct mount *m)
+{
+	const struct request *r = m->top.waiters;
+
+	while (r != NULL && r->args.kind == REQUEST_REMEMBERED)
+		r = r->wait_next;
+	return r != NULL;
+}
+
 /* ENOENT would look like an empty directory. */
 static int explain_bad_top(const struct mount *m, int code)
 {
 	if (m->top.state != TOP_UNKNOWN || m->options->subdir == NULL ||
 	    (code != -ENOENT && code != -ENOTDIR))
 		return code;
-	log_error("cannot use -o subdir=%s: %s; calls fail with EIO until that directory exists",
-	          m->options->subdir, rfs_strerror(code));
+	if (!mount_reads_available(m) || has_waiter_for_contents(m))
+		log_error("cannot use -o subdir=%s: %s; calls fail with EIO until that directory "
+		          "exists",
+		          m->options->subdir, rfs_strerror(code));
 	return -EIO;
 }
 
@@ -63,7 +76,11 @@ static void on_top_attr(void *ctx, const struct fs_result *res)
 
 	m->top.query = NULL;
 	if (res->err != 0 || !res->has_attr || !S_ISDIR(attr.mode)) {
-		end_waiters(m, explain_bad_top(m, res->err != 0 ? res->err : -ENOTDIR));
+		const int code = res->err != 0 ? res->err : -ENOTDIR;
+
+		end_waiters(m, explain_bad_top(m, code));
+		if (mount_reads_available(m))
+			m->shell->available.note_lack_of_root(m->available, code);
 		return;
 	}
 	m->view.root = attr.ino;
@@ -135,16 +152,18 @@ static void on_first_space(void *ctx, const struct fs_result *res)
 	(void)top_directory_note_space(m, res);
 }
 
-/* Without the free space, a program that checks it in an outage would find the disk full. */
+/* Without the free space, a program that checks it in an outage would find the disk full. With read=available, the
+ * source knows the free space, but the saved copy needs the inode of subdir= even if no program uses the mount. */
 void top_query_start(struct mount *m)
 {
-	if (mount_reads_available(m)) /* available/ knows both */
-		return;
 	if ((m->options->subdir != NULL && m->view.root == FS_ROOT_INO) ||
 	    m->at == MOUNT_AT_UNKNOWN)
 		m->top.state = TOP_UNKNOWN;
-	m->top.space_query = client_submit(m->client, &(struct fs_op){.kind = FS_OP_STATFS},
-	                                   UINT64_MAX, on_first_space, m);
+	if (!mount_reads_available(m))
+		m->top.space_query = client_submit(m->client, &(struct fs_op){.kind = FS_OP_STATFS},
+		                                   UINT64_MAX, on_first_space, m);
+	else if (m->top.state == TOP_UNKNOWN)
+		resolve_top(m);
 }
 
 void top_query_stop(struct mount *m)

@@ -155,7 +155,7 @@ struct top_directory {
 	enum top_state {
 		TOP_CURRENT,
 		TOP_UNCHECKED, /* the kernel has checked a permission against a remembered mode */
-		TOP_UNKNOWN,   /* subdir= is not resolved, so view.root is only a placeholder */
+		TOP_UNKNOWN,   /* no quorum has resolved subdir=, so view.root is only a stand-in */
 	} state;
 	struct fs_attr attr;
 	bool has_attr;

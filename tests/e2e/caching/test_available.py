@@ -7,6 +7,7 @@ import socket
 import stat
 import time
 
+from handovers import hand_over
 from harness import Mount, check, cluster_toml, equal, errno_of, is_mounted, limit, program, run, slow, text_of, wait_for
 from hosts import HostCluster
 from inotify_events import Watch
@@ -187,6 +188,26 @@ def test_a_saved_subdir_reports_what_changed_while_it_was_stale(env):
             cluster.resume(1)
             wait_for(lambda: ("CLOSE_WRITE", "color") in watch.read(), 10, "the notification")
             equal((mount / "color").read_text(), "green", "the file after the notification")
+
+
+def test_a_subdir_is_still_saved_after_handovers_with_and_without_a_quorum(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "app/color", "blue")
+        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved,subdir=app")
+        hand_over(mount)
+        cluster.ctl("set", "app/color", "green")
+        wait_saved(cluster, mount)
+        mount.stop()
+        cluster.stop()
+        mount.start()
+        hand_over(mount)
+        equal((mount / "color").read_text(), "green", "the saved file")
+        cluster.start()
+        cluster.ctl("set", "app/color", "red")
+        wait_saved(cluster, mount)
+        cluster.stop()
+        wait_stale(mount)
+        equal((mount / "color").read_text(), "red", "the file that was saved after the outage")
 
 
 def test_a_mount_without_any_data_shows_no_empty_directory(env):
