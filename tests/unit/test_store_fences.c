@@ -11,7 +11,8 @@ static uint64_t file, data;
 static void setup(void)
 {
 	k = (struct kit){.time_ns = 1000};
-	kit_open_opts(&k, &(struct store_opts){.open_engine = engine_mem_open, .on_lock = note_news});
+	kit_open_opts(&k,
+	              &(struct store_opts){.open_engine = engine_mem_open, .on_lock = note_news});
 	k.pos = (struct raft_pos){.index = k.pos.index + 1, .term = 1};
 	ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_2_0, &k.err), 0);
 	open_sessions();
@@ -27,7 +28,8 @@ static void teardown(void)
 
 static void lock_byte(size_t who, uint64_t ino, uint64_t owner, uint64_t offset)
 {
-	const struct fs_op op = {FS_OP_LOCK, FS_F_LOCK_BYTES, ino, .lock_owner = owner, .lock = {offset, 1}};
+	const struct fs_op op = {FS_OP_LOCK, FS_F_LOCK_BYTES, ino, .lock_owner = owner,
+	                         .lock = {offset, 1}};
 
 	ck_assert_int_eq(as(who, &op), 0);
 }
@@ -76,7 +78,8 @@ START_TEST(test_a_session_changes_no_file_until_it_knows_of_a_break)
 	index = break_locks("f");
 	ck_assert_int_eq(write_data(OTHER, 0, (struct fence_mark){}), 0);
 	/* The result of a read must not get into the stored reply, because it differs between the nodes. */
-	ck_assert_int_eq(kit_read(&k, &(struct fs_op){FS_OP_READ, .ino = data, .range.size = 1}), 0);
+	ck_assert_int_eq(kit_read(&k, &(struct fs_op){FS_OP_READ, .ino = data, .range.size = 1}),
+	                 0);
 	ck_assert_int_eq(write_data(HOLDER, 0, (struct fence_mark){}), RFS_ELOCKLOST);
 	expect_breaks(&(struct fence_mark){file, index}, 1);
 	ck_assert_uint_eq(kit_attr(&k, data).size, 1);
@@ -98,7 +101,8 @@ START_TEST(test_a_session_that_has_missed_too_many_breaks_loses_all_older_locks)
 	expected[RECORD_BREAKS_MAX - 1].ino = 0;
 	ck_assert_int_eq(write_data(HOLDER, 0, (struct fence_mark){}), RFS_ELOCKLOST);
 	expect_breaks(expected, RECORD_BREAKS_MAX);
-	ck_assert_int_eq(write_data(HOLDER, expected[2].index, (struct fence_mark){}), RFS_ELOCKLOST);
+	ck_assert_int_eq(write_data(HOLDER, expected[2].index, (struct fence_mark){}),
+	                 RFS_ELOCKLOST);
 	expect_breaks(expected, 2);
 }
 END_TEST
@@ -116,17 +120,23 @@ END_TEST
 
 START_TEST(test_only_a_conflicting_lock_takes_the_lock_of_a_suspended_session)
 {
-	const struct fs_op write = {FS_OP_WRITE, .ino = file, .write = {.data = "x", .data_len = 1}};
+	const struct fs_op write = {FS_OP_WRITE, .ino = file,
+	                            .write = {.data = "x", .data_len = 1}};
 	struct reader locks;
 	struct fs_lock kept;
 
 	lock_byte(HOLDER, file, 1, 0);
 	lock_byte(HOLDER, file, 1, 9);
 	lock_byte(HOLDER, file, 2, 5);
-	ck_assert_int_eq(kit_do(&k, &(struct fs_op){FS_OP_SESSION_EXPIRE, FS_F_SUSPEND, .session = sessions[HOLDER]}), 0);
+	ck_assert_int_eq(kit_do(&k, &(struct fs_op){FS_OP_SESSION_EXPIRE, FS_F_SUSPEND,
+	                                            .session = sessions[HOLDER]}),
+	                 0);
 	lock_byte(OTHER, file, 1, 0);
 	ck_assert_int_eq(as(OTHER, &write), 0);
-	ck_assert_int_eq(kit_do(&k, &(struct fs_op){FS_OP_SESSION_OPEN, FS_F_SUSPEND, .lock_session = sessions[HOLDER], .timeout_ms = 10000}), 0);
+	ck_assert_int_eq(
+	        kit_do(&k, &(struct fs_op){FS_OP_SESSION_OPEN, FS_F_SUSPEND,
+	                                   .lock_session = sessions[HOLDER], .timeout_ms = 10000}),
+	        0);
 	locks = reader_of(k.res.data, k.res.data_len);
 	ck_assert(fs_lock_next(&locks, &kept));
 	ck_assert_uint_eq(kept.owner, 2);
@@ -143,7 +153,8 @@ int main(void)
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, test_a_session_changes_no_file_until_it_knows_of_a_break);
 	tcase_add_test(tc, test_a_session_that_has_missed_too_many_breaks_loses_all_older_locks);
-	tcase_add_test(tc, test_a_change_is_refused_if_a_writer_has_overtaken_an_unclaimed_shared_lock);
+	tcase_add_test(tc,
+	               test_a_change_is_refused_if_a_writer_has_overtaken_an_unclaimed_shared_lock);
 	tcase_add_test(tc, test_only_a_conflicting_lock_takes_the_lock_of_a_suspended_session);
 	suite_add_tcase(s, tc);
 	return kit_run(s);

@@ -454,7 +454,8 @@ void pages_remove_for_lock(struct mount *m, struct pages *p)
 	wake_up(m);
 }
 
-void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_attr *attr, bool needs_exact_size)
+void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_attr *attr,
+                           bool needs_exact_size)
 {
 	struct pages *p = i->pages;
 

@@ -117,9 +117,9 @@ static const struct field kernel_inode_list[] = {
 
 #define STRUCT inode
 static const struct field inode_list[] = {
-        [1] = FIELD(ino),          [2] = FIELD(nameless),    [3] = FIELD(kept),
-        [4] = FIELD(may_be_owned), [5] = FIELD(owning_uid),  [6] = FIELD(kernel_size),
-        [7] = FIELD(closed_index), [8] = FIELD(has_no_name), [9] = FIELD(has_lost_name_in_outage),
+        [1] = FIELD(ino),           [2] = FIELD(nameless),    [3] = FIELD(kept),
+        [4] = FIELD(may_be_owned),  [5] = FIELD(owning_uid),  [6] = FIELD(kernel_size),
+        [7] = FIELD(closed_index),  [8] = FIELD(has_no_name), [9] = FIELD(has_lost_name_in_outage),
         [10] = FIELD(broken_index),
 };
 #undef STRUCT

@@ -77,7 +77,7 @@ struct saved_lock {
 	uint64_t handle; /* the handle of lock.file, saved in place of that pointer */
 	struct fs_str ranges;
 	bool has_ranges; /* always set; without it, release 1.3.0 would ignore `ranges` */
-	bool is_broken;  /* release 1.3.0 sets this instead of lock.lost after `raftctl lock break` */
+	bool is_broken; /* release 1.3.0 sets this instead of lock.lost after `raftctl lock break` */
 };
 
 struct saved_optimistic_lock {

@@ -6,7 +6,7 @@
 #include "../../../src/model/fence.h"
 
 #define ANCESTORS_MAX 64u
-#define INIT_PID      1 /* it is the ancestor of every process, so descending from it means nothing */
+#define INIT_PID 1 /* it is the ancestor of every process, so descending from it means nothing */
 
 /* ---- who holds a lock ---- */
 
@@ -28,7 +28,8 @@ static bool has_hidden_holder(const struct mount *m, const struct held_lock *l)
 {
 	if (l->pid <= 0)
 		return true;
-	return !is_visible(m, l->pid) && file_has_lookalike_in(m, l->file, l->pid) == PROCESS_UNKNOWN;
+	return !is_visible(m, l->pid) &&
+	       file_has_lookalike_in(m, l->file, l->pid) == PROCESS_UNKNOWN;
 }
 
 /* /proc does not show to which open file a descriptor belongs. So a process has the file of the lock, unless it can have
@@ -39,7 +40,8 @@ static bool has_open_file(const struct mount *m, const struct held_lock *l, pid_
 	enum process_answer answer;
 
 	if (f->directory != 0)
-		return m->shell->processes->find_flock(m, process, f->directory, &(struct flock_search){.fd = -1}) ==
+		return m->shell->processes->find_flock(m, process, f->directory,
+		                                       &(struct flock_search){.fd = -1}) ==
 		       FLOCK_EXCLUSIVE;
 	answer = file_has_lookalike_in(m, f, process);
 	if (answer == PROCESS_NO)
@@ -61,7 +63,8 @@ static bool covers_thread(const struct mount *m, const struct held_lock *l, pid_
 		return has_hidden_holder(m, l);
 	if (l->bytes && l->pid != INIT_PID && is_visible(m, l->pid))
 		return descends_from(m, tid, l->pid);
-	for (unsigned n = 0; n < ANCESTORS_MAX && m->shell->processes->get_ids(m, tid, &process, &parent); n++) {
+	for (unsigned n = 0;
+	     n < ANCESTORS_MAX && m->shell->processes->get_ids(m, tid, &process, &parent); n++) {
 		if (has_open_file(m, l, process))
 			return true;
 		if (parent == INIT_PID)

@@ -7,7 +7,7 @@
 struct held_lock {
 	uint64_t owner; /* the kernel's id for the process or open file that has the lock */
 	bool bytes;     /* true for an fcntl(2) lock, false for a flock(2) lock */
-	bool lost;      /* the nodes no longer have the lock, but the program believes that it does */
+	bool lost; /* the nodes no longer have the lock, but the program believes that it does */
 	bool is_unclaimed; /* it is a lost shared lock that the mount had granted itself */
 	bool has_survived; /* Only for the next locks_lose_all(): the new session has inherited the lock. */
 	/* The bytes that the program has locked successfully, and has not unlocked since (lock_ranges.h). */
@@ -16,7 +16,8 @@ struct held_lock {
 	struct file *file; /* the open file through which the lock was last taken */
 	/* The token with which a read proves the lock. It is 0 if the reply to the LOCK was lost. */
 	uint64_t token;
-	uint64_t since_index; /* the program has held some bytes without a gap since this log index */
+	uint64_t
+	        since_index; /* the program has held some bytes without a gap since this log index */
 	/* A log index at which the lock is known to have existed, or 0. Its holder may read the versions up to this one. */
 	uint64_t confirmed_index;
 	bool was_awaited; /* The program made a blocking lock request (FS_F_LOCK_WAIT). */
@@ -32,7 +33,7 @@ struct held_lock {
 		/* A log index by which the lock was granted; 0 if not known yet. */
 		uint64_t min_index;
 	} check;
-	struct held_lock *prev, *next; /* in inode->locks */
+	struct held_lock *prev, *next;           /* in inode->locks */
 	struct held_lock *lost_prev, *lost_next; /* in mount->lost_locks */
 };
 

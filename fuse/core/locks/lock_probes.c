@@ -91,8 +91,8 @@ static void send_due_probes(struct mount *m, uint64_t period_ms)
 	DL_COUNT(m->lock_probes, p, n);
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
 		for (struct held_lock *l = i->locks; l != NULL && n < PROBES_MAX; l = l->next) {
-			if (l->check.is_running ||
-			    now_ms < l->check.began_ms + period_ms || !held_lock_is_settled(l))
+			if (l->check.is_running || now_ms < l->check.began_ms + period_ms ||
+			    !held_lock_is_settled(l))
 				continue;
 			send_probe(m, l);
 			n++;

@@ -18,8 +18,8 @@ struct pages {
 	bool must_remove;
 	bool is_checking;
 	bool is_distrusted;  /* the cluster does not answer, so the pages are being removed */
-	bool is_awaited;    /* a lock or an unlock waits for their removal */
-	bool is_too_large;  /* the kernel's size of the file is; only a stat(2) corrects that */
+	bool is_awaited;     /* a lock or an unlock waits for their removal */
+	bool is_too_large;   /* the kernel's size of the file is; only a stat(2) corrects that */
 	uint64_t revoked_ms; /* When the leader last revoked the cache lease for this inode. */
 	uint64_t check_at_ms, check_every_ms;
 	uint64_t checked_size; /* the file's size at the last check */

@@ -107,8 +107,7 @@ static bool pass_mirror_on(struct mount *m, struct open_directory *d, const stru
 	struct held_lock *l = directory_locks_find_granted(m, d);
 	struct directory_holder next;
 
-	if (l == NULL || l->lost ||
-	    !directory_locks_find_next_holder(m, d, closed, &next))
+	if (l == NULL || l->lost || !directory_locks_find_next_holder(m, d, closed, &next))
 		return false;
 	d->holder = next;
 	l->pid = next.process;

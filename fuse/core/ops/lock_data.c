@@ -17,7 +17,8 @@ static bool stays_on_this_host(const struct inode *i, const struct held_lock *en
 	return false;
 }
 
-static bool may_have_changed(const struct mount *m, const struct held_lock *l, const struct inode *i)
+static bool may_have_changed(const struct mount *m, const struct held_lock *l,
+                             const struct inode *i)
 {
 	/* The last fcntl(2) lock also ends the work of this host's earlier holders. */
 	if (i == l->file->inode && l->bytes)
@@ -66,7 +67,8 @@ static void attributes_done(struct request *r, const struct fs_result *res)
 	struct request_args next = r->args;
 
 	if (res->err == 0)
-		pages_update_for_lock(r->mount, r->inode, &res->attr, is_open_for_appending(r->inode));
+		pages_update_for_lock(r->mount, r->inode, &res->attr,
+		                      is_open_for_appending(r->inode));
 	next.op = (struct fs_op){.kind = FS_OP_NONE};
 	next.done = update_done;
 	next.awaits_pages = true;

@@ -12,7 +12,8 @@
 
 #define LOG_EVERY_MS 1000u /* log failed requests at most once in this time */
 
-#define LOST_LOCK_REASON "the program has lost a lock, and must release it first; see lost_lock in .raft/status"
+#define LOST_LOCK_REASON                                                                           \
+	"the program has lost a lock, and must release it first; see lost_lock in .raft/status"
 
 /* Returns the file name in the request, or else a known name of its inode, or NULL. */
 static const char *find_request_name(const struct request *r)
@@ -98,7 +99,8 @@ static bool must_report(const struct request *r, int code)
 	 * gone, or now belongs to another session. */
 	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
 		return false;
-	if (r->own && code == -ESTALE && fencing_stops_change(r)) /* failures_note_lost_lock() has reported it */
+	if (r->own && code == -ESTALE &&
+	    fencing_stops_change(r)) /* failures_note_lost_lock() has reported it */
 		return false;
 	if (r->args.kind == REQUEST_REMEMBERED &&
 	    code == RFS_ENOQUORUM) /* the caller gets an answer */

@@ -98,6 +98,19 @@ static void on_top_attr(void *ctx, const struct fs_result *res)
 		m->shell->available.set_root(m->available, m->view.root);
 }
 
+/* With read=local, the nearest node may not have applied the creation of subdir= yet. */
+static void on_local_top(void *ctx, const struct fs_result *res)
+{
+	struct mount *m = mount_of_session(ctx);
+
+	if (res->err != -ENOENT) {
+		on_top_attr(m, res);
+		return;
+	}
+	start_query(m, *client_get_op(m->top.query), on_top_attr);
+	client_ask_leader(m->top.query);
+}
+
 static void on_no_point(void *ctx, const struct fs_result *res)
 {
 	struct mount *m = mount_of_session(ctx);
@@ -115,7 +128,7 @@ static void resolve_top(struct mount *m)
 		m->top.query = client_submit(m->client, &(struct fs_op){.kind = FS_OP_STATFS},
 		                             UINT64_MAX, on_no_point, m);
 	else if (m->at != MOUNT_AT_UNKNOWN)
-		start_query(m, op, on_top_attr);
+		start_query(m, op, m->options->read == READ_LOCAL ? on_local_top : on_top_attr);
 }
 
 void top_query_set_point(struct mount *m, uint64_t at)

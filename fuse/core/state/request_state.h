@@ -73,9 +73,9 @@ struct request_args {
 	unsigned tries;
 	uint64_t until_ms; /* when to stop trying */
 	uint64_t size, offset;
-	int read_step;             /* enum read_step */
-	int open_flags;            /* or the mask of access(2) */
-	int close_errno;           /* REQUEST_CLOSE: the errno with which close(2) ends */
+	int read_step;   /* enum read_step */
+	int open_flags;  /* or the mask of access(2) */
+	int close_errno; /* REQUEST_CLOSE: the errno with which close(2) ends */
 };
 
 /* Why a request is not sent yet. requests/progress.c has the queue of each reason. */

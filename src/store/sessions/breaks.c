@@ -46,7 +46,8 @@ static bool has_lost_shared_lock(struct store *s, struct fence_mark shared)
 
 	if (f != NULL && lock_has_cover(f, s->session))
 		return false;
-	return store_inode_read(s, shared.ino, -ESTALE, &n) == 0 && n.write_locked_at > shared.index;
+	return store_inode_read(s, shared.ino, -ESTALE, &n) == 0 &&
+	       n.write_locked_at > shared.index;
 }
 
 int store_breaks_check_fence(struct store *s, const struct fs_op *op, struct fs_result *res)
