@@ -9,7 +9,7 @@
 
 /* ---- before an unlock ---- */
 
-static bool stays_on_this_host(const struct inode *i, const struct held_lock *ending)
+bool lock_data_stays_on_this_host(const struct inode *i, const struct held_lock *ending)
 {
 	for (const struct held_lock *l = i->locks; l != NULL; l = l->next)
 		if (l != ending && l->bytes && !l->lost && l->ranges.len > 0)
@@ -36,7 +36,7 @@ bool lock_data_write_back(struct mount *m, const struct held_lock *l)
 	if (l == NULL || m->closing)
 		return false;
 	for (struct pages *p = m->pages.all; p != NULL; p = p->next) {
-		if (!p->is_writable || (!l->lost && stays_on_this_host(p->inode, l)))
+		if (!p->is_writable || (!l->lost && lock_data_stays_on_this_host(p->inode, l)))
 			continue;
 		if (may_have_changed(m, l, p->inode))
 			pages_remove_for_lock(m, p);
@@ -66,13 +66,15 @@ static void attributes_done(struct request *r, const struct fs_result *res)
 {
 	struct request_args next = r->args;
 
-	if (res->err == 0)
-		pages_update_for_lock(r->mount, r->inode, &res->attr,
-		                      is_open_for_appending(r->inode));
+	if (res->err != 0 || r->args.file->truncation.state == TRUNCATION_PENDING) {
+		request_reply_code(r, 0);
+		return;
+	}
+	pages_update_for_lock(r->mount, r->inode, &res->attr, is_open_for_appending(r->inode));
 	next.op = (struct fs_op){.kind = FS_OP_NONE};
 	next.done = update_done;
 	next.awaits_pages = true;
-	next.size = res->err == 0 ? res->attr.size : 0;
+	next.size = res->attr.size;
 	request_start(r->mount, request_take(r), &next);
 }
 

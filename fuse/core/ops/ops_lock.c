@@ -64,11 +64,11 @@ void lock_on_unclaimed(void *mount, const struct fs_op *claim)
 static void give_up_lost_lock(struct mount *m, struct held_lock *l)
 {
 	const struct fs_op unlock = unlock_all_op(l->file->inode, l);
-	const bool may_exist = l->token >= l->file->inode->broken_index && l->since_index < l->file->inode->broken_index;
+	const bool was_broken = l->since_index < l->file->inode->broken_index;
 	const uid_t uid = l->file->uid;
 
 	held_lock_give_up(m, l);
-	if (may_exist)
+	if (was_broken)
 		lock_start_own_unlock(m, &unlock, uid);
 }
 
@@ -155,6 +155,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 	struct inode *i = r->args.file->inode;
 	bool bytes = lock_op_is_of_bytes(op);
 	struct held_lock *l = held_lock_find(i, op->lock_owner, bytes);
+	const bool was_mapped_here = (op->flags & FS_F_MAPPED) != 0 && lock_data_stays_on_this_host(i, NULL);
 
 	rfs_check(op->kind == FS_OP_LOCK && r->inode == i);
 	if (l != NULL && l->lost) {
@@ -180,7 +181,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 		/* As in Linux, a failed conversion of a flock(2) lock releases the lock. */
 		held_lock_remove(r->mount, l);
 	}
-	if (res->err == 0)
+	if (res->err == 0 && !was_mapped_here)
 		lock_data_reply_to_grant(r);
 	else
 		request_reply_code(r, reply_errno_ino(res->err, true));
