@@ -28,7 +28,7 @@ BUILD="binutils make libc6-dev libuv1-dev libfuse3-dev fuse3
 MARIADB="mariadb-server-core mariadb-client-core"
 TEST="acl age ccache check mold python3 sqlite3 strace rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
 	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml zsh fish
-	postgresql redis-server rsyslog python3-lmdb $MARIADB"
+	postgresql redis-server rsyslog python3-lmdb python3-plyvel $MARIADB"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils stress-ng vim"
 WEB="chromium"
 RECIPES="bind9-dnsutils dnsmasq-base haproxy idn2 keepalived lego nginx openssh-server pebble procps prometheus systemd-container"

@@ -10,7 +10,8 @@ TESTS = """
     disk_full.a_node_that_has_used_up
     failover.no_operation_fails fleet.only_an_ephemeral freeing.other_clients history_shares.undo_beside_jobs_of_raftctl
     idle_disks.an_idle_follower idle_disks.an_idle_witness idle_disks.the_others_remember in_use.a_replaced_file large_dir
-    lock_run.a_command_outlasts lock_run.rounds long_entries.a_long_entry long_entries.nodes_that_stop move.one_host_and networks
+    lock_run.a_command_outlasts lock_run.rounds lock_sweep.all_points
+    long_entries.a_long_entry long_entries.nodes_that_stop move.one_host_and networks
     open_split.a_client_of open_split.doctor_finds open_split.rejoin_continues open_split.the_old_site_gives
     old_data.a_former_node outage_table.postgresql outage_table.programs_with_locks outage_table.the_whole_table
     own_address.a_join_that own_address.doctor_advises_move paths_as_keys.each_command_takes poor_links
