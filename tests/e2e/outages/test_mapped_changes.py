@@ -8,26 +8,13 @@ import time
 from callers import all_wait, results_of
 from handovers import hand_over
 from harness import LIBC, check, equal, limit, wait_for
+from mappings import MAPPABLE, SIZE, load, map_shared, map_without_reading, msync, send_page, store, unmap
 from outage_site import SHORT_SESSION_MS, OutageSite, checked, read_text
 from saved_copies import status
 
-MS_SYNC, SYNC_FILE_RANGE_WRITE = 4, 2
-SIZE = 4 * mmap.PAGESIZE
-MAPPABLE = "mmap=*.map"  # for kernels before Linux 6.6
+SYNC_FILE_RANGE_WRITE = 2
 SIGNAL_CHECK_SECONDS = 3  # after this time, the mount lets an exiting program leave close(2)
 FILES = {f"{call}.map": "old".ljust(SIZE) for call in ("fsync", "msync", "close", "close-after-dup")}
-
-
-def map_shared(fd):
-    """Returns the address."""
-    LIBC.mmap.restype = ctypes.c_ssize_t
-    address = checked(LIBC.mmap(None, ctypes.c_size_t(SIZE), mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_SHARED, fd, ctypes.c_long(0)))
-    ctypes.string_at(address, SIZE)
-    return address
-
-
-def store(address, data):
-    ctypes.memmove(address, data, len(data))
 
 
 def start_write_back(fd):
@@ -40,9 +27,9 @@ def save(name, fd, address):
     if name == "fsync.map":
         os.fsync(fd)
     elif name == "msync.map":
-        checked(LIBC.msync(ctypes.c_void_p(address), ctypes.c_size_t(SIZE), MS_SYNC))
+        msync(address)
     else:
-        checked(LIBC.munmap(ctypes.c_void_p(address), ctypes.c_size_t(SIZE)))
+        unmap(address)
         if name == "close-after-dup.map":  # as Python's mmap, or a child process: nobody sees the result of this close(2)
             LIBC.close(os.dup(fd))
         os.close(fd)
@@ -136,24 +123,6 @@ def test_changes_of_a_mapping_survive_the_exit_of_their_program(env):
 
 # ---- the pages of a file that is open for writing ----
 
-def load(address):
-    return ctypes.string_at(address, 3)
-
-
-def send_page(fd, offset):
-    """Read through the page cache."""
-    source, target = os.pipe()
-    os.sendfile(target, fd, offset, 3)
-    return os.read(source, 3)
-
-
-def map_without_reading(fd, size):
-    LIBC.mmap.restype = ctypes.c_ssize_t
-    address = checked(LIBC.mmap(None, ctypes.c_size_t(size), mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_SHARED, fd, ctypes.c_long(0)))
-    checked(LIBC.madvise(ctypes.c_void_p(address), ctypes.c_size_t(size), mmap.MADV_RANDOM))
-    return address
-
-
 def mapper(site, size=SIZE):
     app = site.caller()
     app.fd = app(os.open, site.here / "f.map", os.O_RDWR)
@@ -188,10 +157,6 @@ def test_a_writable_mapping_waits_instead_of_showing_old_pages(env):
               "the reads after the outage")
         equal(writer(load, writer.address), b"own", "the changed page")
         equal((site.there / "f.map").read_bytes()[:3], b"own", "the changed page on the other host")
-
-
-def unmap(address):
-    checked(LIBC.munmap(ctypes.c_void_p(address), ctypes.c_size_t(SIZE)))
 
 
 @limit(90)
