@@ -1,0 +1,130 @@
+"""The fence of a lost lock also holds for the page cache: for shared mappings and for sendfile(2).
+Each scenario is a generator. It takes its lock, and yields the locked file's name. It continues when another host has that lock."""
+
+import fcntl
+import os
+import resource
+import signal
+from itertools import product
+
+from harness import check, equal, limit
+from lock_holders import Holder
+from mappings import MAPPABLE, SIZE, load, map_shared, map_without_reading, msync, send_page, store, unmap
+from outage_site import SHORT_SESSION_MS, OutageSite
+
+
+def create(site, name):
+    (site.there / name).write_text("old".ljust(SIZE))
+    return name
+
+
+def beginning(path):
+    return path.read_bytes()[:3]
+
+
+def unlock_and_close(app):
+    equal(app.lock(fcntl.LOCK_UN), None, "the unlock")
+    app(unmap, app.address)
+    return app(os.close, app.data_fd)
+
+
+SAVES = {
+    "msync": lambda app: app(msync, app.address),
+    "fsync": lambda app: app(os.fsync, app.data_fd),
+    "close": lambda app: app(unmap, app.address) or app(os.close, app.data_fd),
+    "unlock": unlock_and_close,
+}
+
+
+def write_through_mapping(site, kind, mapped, save):
+    case = f"{kind}-{mapped}-{save}"
+    locked = create(site, f"{case}.map")
+    data = locked if mapped == "locked" else create(site, f"{case}-data.map")
+    with Holder(site.here / locked, kind) as app:
+        app.data_fd = app.fd if mapped == "locked" else app(os.open, site.here / data, os.O_RDWR)
+        app.address = app(map_shared, app.data_fd)
+        if mapped == "locked":  # later, the page may be gone, and reading it again would raise SIGBUS
+            app(store, app.address, b"own")
+        yield locked
+        if mapped == "other":
+            app(store, app.address, b"own")
+        equal(SAVES[save](app), "EIO", f"the result of {case}")
+    for mount in site.there, site.here:
+        equal(beginning(mount / data), b"new" if mapped == "locked" else b"old", f"the file of {case} {mount.name}")
+
+
+def write_as_another_program(site):
+    locked, data = create(site, "bystander-lock"), create(site, "bystander.map")
+    with Holder(site.here / locked) as holder, Holder(site.here / data, how=None) as app:
+        address = app(map_shared, app.fd)
+        app(store, address, b"own")
+        yield locked
+        equal([app(msync, address), holder(os.mkdir, site.here / "d")], [None, "ESTALE"], "msync, and a change by the holder")
+        equal(beginning(site.there / data), b"own", "the other program's file")
+
+
+def load_in_child(fd):
+    """The bytes, or the name of the signal."""
+    source, target = os.pipe()
+    if child := os.fork():
+        code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+        return signal.Signals(-code).name if code else os.read(source, 3)
+    signal.signal(signal.SIGBUS, signal.SIG_DFL)
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    os.write(target, load(map_without_reading(fd)))
+    os._exit(0)
+
+
+READS = {"pread": (lambda app: app(os.pread, app.fd, 3, 0), ["ESTALE"]),
+         "sendfile": (lambda app: app(send_page, app.fd, 0), ["ESTALE", "EIO"]),
+         "mmap": (lambda app: app(load_in_child, app.fd), ["SIGBUS"])}
+
+
+def read_locked_file(site, kind, way, descriptor):
+    case = f"{kind}-{way}-{descriptor}"
+    locked = create(site, f"{case}.map")
+    read, errors = READS[way]
+    with Holder(site.here / locked, kind, fcntl.LOCK_SH) as app:
+        yield locked
+        if descriptor == "new":
+            app.fd = app(os.open, site.here / locked, os.O_RDWR)
+        result = read(app)
+        check(result in errors, f"{case} gave {result}, and should give one of {errors}")
+        with Holder(site.here / locked, how=None) as other:
+            equal(read(other), b"new", f"{case} in another program")
+
+
+def scenarios(site):
+    kinds = "flock", "lockf"
+    yield from ((case[0], write_through_mapping(site, *case)) for case in product(kinds, ("locked", "other"), SAVES))
+    yield from ((case[0], read_locked_file(site, *case)) for case in product(kinds, READS, ("locked", "new")))
+    yield "flock", write_as_another_program(site)
+
+
+def write_as_next_holder(site, kind, name):
+    with Holder(site.there / name, kind) as app:
+        equal(app(os.pwrite, app.fd, b"new", 0), 3, "the write of the next holder")
+
+
+@limit(90)
+def test_pages_after_lock_break(env):
+    with OutageSite(env, MAPPABLE) as site:
+        for kind, scenario in scenarios(site):
+            name = next(scenario)
+            site.ctl("lock", "break", name)
+            write_as_next_holder(site, kind, name)
+            next(scenario, None)
+
+
+@limit(90)
+def test_pages_after_a_cut(env):
+    with OutageSite(env, MAPPABLE, session_ms=SHORT_SESSION_MS) as site:
+        begun = [(kind, next(scenario), scenario) for kind, scenario in scenarios(site)]
+        wait_expired = site.watch_session()
+        site.cut()
+        wait_expired()
+        for kind, name, _ in begun:
+            write_as_next_holder(site, kind, name)
+        site.end_outage()
+        for _, _, scenario in begun:
+            next(scenario, None)
