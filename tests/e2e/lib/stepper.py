@@ -91,7 +91,7 @@ class Stepper:
             signal.raise_signal(signal.SIGSTOP)
             function(report)
         except Exception as error:
-            report(f"failed: {error!r}")
+            report(f"failed: {error}")
         finally:
             os._exit(0)
 

@@ -10,6 +10,7 @@ Each program keeps a ledger with the names of those who have committed. Each has
     ledger(directory)                   the list of names; raises an exception if the files are inconsistent
 """
 
+import ctypes
 import os
 import sqlite3
 import subprocess
@@ -45,6 +46,22 @@ def patience_seconds(who):
     return slow(20) if who == "new" else 0
 
 
+class SqliteVfs(ctypes.Structure):
+    """The beginning of struct sqlite3_vfs."""
+
+    _fields_ = [("numbers", ctypes.c_int * 3), ("pointers", ctypes.c_void_p * 12), ("xSleep", ctypes.c_void_p)]
+
+
+NO_SLEEP = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_int)(lambda vfs, microseconds: microseconds)
+
+
+def skip_sleeps_of_sqlite():
+    """In WAL mode, SQLite tries a refused lock 100 times, whatever its busy timeout. It sleeps for 10 seconds in all."""
+    find = ctypes.CDLL("libsqlite3.so.0").sqlite3_vfs_find
+    find.restype = ctypes.POINTER(SqliteVfs)
+    find(None).contents.xSleep = ctypes.cast(NO_SLEEP, ctypes.c_void_p)
+
+
 class Sqlite:
     def __init__(self, journal_mode, begin):
         self.name, self.journal_mode, self.begin = f"sqlite-{journal_mode}-{begin}", journal_mode, begin
@@ -66,6 +83,8 @@ class Sqlite:
         self.transact(directory, "first", lambda text: None)
 
     def transact(self, directory, who, report):
+        if who == "old":
+            skip_sleeps_of_sqlite()
         with self.connect(directory, who) as db:
             db.execute(f"pragma journal_mode = {self.journal_mode}")
             db.execute(f"begin {self.begin}")

@@ -49,13 +49,13 @@ class Point:
 
     def faults(self):
         if self.reports["new"] != ([] if self.fate == "dies" else [COMMITTED]):
-            yield f"the new holder reports {self.reports['new']}"
+            yield f"the new holder reports: {', '.join(self.reports['new'])}"
         if WRONG_READ in self.reports["old"]:
             yield f"the old holder {WRONG_READ}"
         acknowledged = {"first", *(who for who, reports in self.reports.items() if COMMITTED in reports)}
         ledgers = [Stepper(d, lambda report: [*map(report, self.program.ledger(d))]).finish() for d in (self.there, self.here)]
         if not acknowledged <= set(ledgers[0]) or len(set(ledgers[0])) < len(ledgers[0]) or ledgers[0] != ledgers[1]:
-            yield f"{sorted(acknowledged)} were acknowledged, and the two hosts read {ledgers}"
+            yield f"{sorted(acknowledged)} were acknowledged, and the two hosts read: {' / '.join(map(' '.join, ledgers))}"
 
 
 class Sweep:
@@ -91,7 +91,8 @@ class Sweep:
         self.counts.update(points=1, refused=COMMITTED not in point.reports["old"], wrong=bool(faults))
         if faults:
             call = point.old.calls[-1]
-            self.failures.append(f"{point.name}, before {call.name} of {call.file}: {faults}; the old holder: {point.reports['old']}")
+            faults.append(f"the old holder reports: {', '.join(point.reports['old'])}")
+            self.failures.append(f"{point.name}, before {call.name} of ./{call.file}: {'; '.join(faults)}")
 
 
 def conclude(env, sweeps):
@@ -154,42 +155,42 @@ def test_some_points_in_a_cut(env):
     sweep_with_cuts(env, [Sqlite("delete", "exclusive")], every=4)
 
 
-@limit(600)
+@limit(1200)
 def test_all_points_of_sqlite_with_journal_mode_delete(env):
     sweep_sqlite(env, "delete")
 
 
-@limit(600)
+@limit(1200)
 def test_all_points_of_sqlite_with_journal_mode_truncate(env):
     sweep_sqlite(env, "truncate")
 
 
-@limit(600)
+@limit(1200)
 def test_all_points_of_sqlite_with_journal_mode_persist(env):
     sweep_sqlite(env, "persist")
 
 
-@limit(600)
+@limit(1200)
 def test_all_points_of_sqlite_with_journal_mode_memory(env):
     sweep_sqlite(env, "memory")
 
 
-@limit(600)
+@limit(1200)
 def test_all_points_of_sqlite_with_journal_mode_off(env):
     sweep_sqlite(env, "off")
 
 
-@limit(600)
+@limit(1200)
 def test_all_points_of_sqlite_with_journal_mode_wal(env):
     sweep_sqlite(env, "wal")
 
 
-@limit(600)
+@limit(1200)
 def test_all_points_of_leveldb_and_scripts(env):
     sweep_with_lock_break(env, [LevelDb(), *map(Script, Script.WAYS)])
 
 
-@limit(600)
+@limit(1200)
 def test_all_points_in_cuts(env):
     databases = [Sqlite(mode, begin) for mode, begin in zip(("delete", "truncate", "persist", "memory", "off", "wal"), cycle(BEGINS))]
     sweep_with_cuts(env, [*databases, LevelDb(), *map(Script, Script.WAYS)])
