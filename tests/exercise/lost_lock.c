@@ -1,5 +1,5 @@
-/* After a process has lost its lock, neither it nor its children can change the locked file: each
- * change fails with ESTALE, through any descriptor and any name.
+/* After a process has lost its lock, neither it nor its children can change the locked file or
+ * another one: each change fails with ESTALE, through any descriptor and any name.
  *
  * The holder closes no descriptor before it ends, because that would end a lock of fcntl(2). */
 #include <errno.h>
@@ -46,27 +46,6 @@ static int any_descriptor(const struct holder *h)
 	}
 }
 
-/* Check that `echo x > file` fails with ESTALE, at open(2) or at write(2). Without `writes`, only open the file, as `:
- * > file` does. */
-static void redirect(const struct holder *h, bool writes)
-{
-	int fd = open(any_path(h), O_WRONLY | O_CREAT | O_TRUNC, 0644);
-
-	if (fd < 0)
-		expect("open with O_TRUNC", fd, -ESTALE);
-	else if (writes)
-		expect("write", write(fd, "x", 1), -ESTALE);
-}
-
-static void rename_over(const struct holder *h)
-{
-	const char *spare = spare_path(h->mount);
-
-	expect("close", close(open_path(spare, O_WRONLY | O_CREAT | O_EXCL)), 0);
-	expect("rename", rename(spare, any_path(h)), -ESTALE);
-	expect("unlink of another file", unlink(spare), 0);
-}
-
 static void try_a_change(const struct holder *h)
 {
 	enum variant change = LOST_WRITE + below(LOST_UNLINK - LOST_WRITE + 1);
@@ -82,11 +61,13 @@ static void try_a_change(const struct holder *h)
 	else if (change == LOST_TRUNCATE)
 		expect("truncate", truncate(any_path(h), at), -ESTALE);
 	else if (change == LOST_RENAME)
-		rename_over(h);
+		expect("rename", rename(spare_path(h->mount), any_path(h)), -ESTALE);
+	else if (change == LOST_OTHER_FILE)
+		expect("unlink of another file", unlink(spare_path(h->mount)), -ESTALE);
 	else if (change == LOST_UNLINK)
 		expect("unlink", unlink(any_path(h)), -ESTALE);
 	else
-		redirect(h, change == LOST_REDIRECTION);
+		expect("open with O_TRUNC", open(any_path(h), O_WRONLY | O_CREAT | O_TRUNC, 0644), -ESTALE);
 }
 
 static void try_a_change_in_a_child(const struct holder *h)
@@ -136,6 +117,9 @@ void do_lost_lock(void)
 {
 	int name = any_name(true);
 
-	if (name >= 0)
-		child_run_observed(hold_and_lose, name);
+	if (name < 0)
+		return;
+	expect("close", close(open_path(spare_path(0), O_WRONLY | O_CREAT | O_EXCL)), 0);
+	child_run_observed(hold_and_lose, name);
+	expect("unlink of the spare file", unlink(spare_path(0)), 0);
 }

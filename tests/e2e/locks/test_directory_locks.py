@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from caches import stopped_by_signal
 from handovers import hand_over, status_of
-from harness import check, equal, limit, slow, wait_for
+from harness import check, equal, limit, run, slow, text_of, wait_for
 from locker import Locker
 
 
@@ -177,10 +177,14 @@ def test_commands_under_flock_take_turns(env):
         equal((a / "db/count").read_text(), "60\n", "the count")
 
 
-def test_a_command_under_flock_continues_after_the_timeout(env):
+def test_the_children_of_a_holder_are_refused_after_the_timeout(env):
+    scripts = ("flock db sh -c 'echo x >db/late'", "flock db sh -c 'cat db/first || exit'", "exec 9<db; flock 9; echo x >db/late",
+               "exec 9<db; flock 9; rm db/first || exit")
     with two_hosts(env) as (_, a, b), holder(a):
-        equal(under_flock(b, "echo x >late").wait(slow(10)), 0, "exit code of flock")
-        check("continues without it" in b.proc.said(), "the log has no warning")
+        for script in scripts:
+            done = run(["sh", "-c", script], env.dir, cwd=b.path)
+            check(done.returncode != 0 and "No locks available" in text_of(done), f"{script}: {done.returncode}, {text_of(done)}")
+        equal(os.listdir(a / "db"), ["first"], "the files")
 
 
 def test_a_signal_ends_the_wait(env):
@@ -228,11 +232,18 @@ def test_a_holder_that_has_lost_its_lock_changes_nothing(env):
         wait_for(lambda: "were lost" in a.proc.said(), 10, "the mount to learn of the loss")
         equal(first("write", "x"), "ESTALE", "a write to an open file")
         equal(create(first, a, "more"), "ESTALE", "creating a file")
+        equal(first("open", str(a / "outside"), "g"), "ESTALE", "creating a file in another directory")
         check('lost its lock of "/db"' in status_of(a, "open_lost_lock"), ".raft/status does not name the directory")
         first("close", "dir")
         second("close", "dir")
         lock(first, a)
         equal(create(first, a, "more"), None, "creating a file under a new lock")
+
+
+def test_lock_break_fences_the_holder_at_once(env):
+    with two_hosts(env) as (cluster, a, _), holder(a) as first:
+        cluster.ctl("lock", "break", "db")
+        equal([first("write", "x"), create(first, a, "more"), first("open", str(a / "outside"), "g")], ["ESTALE"] * 3, "the changes")
 
 
 @limit(60)

@@ -106,15 +106,16 @@ def test_a_holder_does_not_read_what_the_next_holder_writes(env):
 
 
 @limit(90)
-def test_a_holder_is_fenced_if_another_host_has_changed_the_file_after_the_session_timeout(env):
+def test_a_holder_is_not_fenced_if_another_host_has_only_changed_the_file_after_the_session_timeout(env):
     with OutageSite(env, files={"f": "old"}, session_ms=SHORT_SESSION_MS) as site:
         holder, wait_expired = site.holder(site.here / "f"), site.watch_session()
         site.begin_outage()
         wait_expired()
         (site.there / "f").write_text("new")
         site.end_outage()
-        equal(holder(os.pwrite, holder.fd, b"own", 0), "ESTALE", "a write of the old holder")
-        equal((site.there / "f").read_text(), "new", "the file")
+        equal(holder(os.pread, holder.fd, 9, 0), b"new", "a read of the holder")
+        equal([holder(os.pwrite, holder.fd, b"own", 0), holder(os.mkdir, site.here / "d")], [3, None], "the changes of the holder")
+        equal([(site.there / "f").read_text(), try_flock(site.there / "f")], ["own", "EAGAIN"], "the file, and locking on the other host")
 
 
 @limit(120)
@@ -213,5 +214,5 @@ def test_a_change_that_the_kernel_has_queued_does_not_outlive_the_lock_of_its_pr
             fcntl.flock(lock, fcntl.LOCK_EX)
             (site.there / "counter").write_text("100")
         site.end_outage()
-        equal([blocker.result("mkdir"), holder.result("rename")], [None, "EROFS"], "the calls")
+        equal([blocker.result("mkdir"), holder.result("rename")], [None, "ESTALE"], "the calls")
         equal((site.there / "counter").read_text(), "100", "the counter")
