@@ -328,7 +328,8 @@ static bool answer_without_leader(const struct request *r, const struct fs_op *o
  * reply to a later write could arrive before that to a read. */
 static bool is_bulk(const struct request *r, const struct fs_op *op)
 {
-	if (r->args.kind != REQUEST_ORDINARY || r->args.file == NULL || r->inode->locks != NULL)
+	if (r->args.kind != REQUEST_ORDINARY || r->args.file == NULL || r->inode == NULL ||
+	    r->inode->locks != NULL)
 		return false;
 	return op->kind == FS_OP_WRITE ||
 	       (op->kind == FS_OP_READ && (r->args.file->flags & O_ACCMODE) == O_RDONLY);
