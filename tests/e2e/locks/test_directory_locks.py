@@ -229,7 +229,7 @@ def test_a_holder_that_has_lost_its_lock_changes_nothing(env):
             equal(second.answer(slow(30)), None, "the second host's first file")
         finally:
             a.proc.signal(signal.SIGCONT)
-        wait_for(lambda: "were lost" in a.proc.said(), 10, "the mount to learn of the loss")
+        wait_for(lambda: "has lost its lock" in a.proc.said(), 10, "the mount to learn of the loss")
         equal(first("write", "x"), "ESTALE", "a write to an open file")
         equal(create(first, a, "more"), "ESTALE", "creating a file")
         equal(first("open", str(a / "outside"), "g"), "ESTALE", "creating a file in another directory")

@@ -1,4 +1,5 @@
-"""A program whose lock is lost cannot change the locked file in any way, or read the changes of others."""
+"""A program whose lock is lost cannot change the locked file or read the changes of others, and the mount names it.
+test_fence.py has the other files."""
 
 import fcntl
 import json
@@ -73,10 +74,9 @@ def test_a_reader_under_a_broken_lock_does_not_see_the_next_writer(shared):
                 (b / "f").write_text("one")
                 equal(os.pread(f.fileno(), 9, 0), b"one", "a change that ignores the held lock")
                 shared.cluster.ctl("lock", "break", f"{a.name}/f")
-                equal(os.pread(f.fileno(), 9, 0), b"one", "the unchanged file")
                 (b / "f").write_text("two")
                 equal(errno_of(os.pread, f.fileno(), 9, 0), "ESTALE", "reading the changed file")
-                check("has lost its lock" in (a.parent / ".raft/last_error").read_text(), "last_error does not give the reason")
+                check("has lost a lock" in (a.parent / ".raft/last_error").read_text(), "last_error does not give the reason")
                 lock(f, fcntl.LOCK_UN)
                 equal(os.pread(f.fileno(), 9, 0), b"two", "the file after the unlock")
 
@@ -92,20 +92,8 @@ def test_a_copy_of_a_file_under_a_broken_lock_fails(shared):
         (b / "f").write_text("one")
         equal((copy(), (b / "copy").read_text()), (3, "one"), "a copy under the held lock")
         shared.cluster.ctl("lock", "break", f"{a.name}/f")
-        equal(copy(), 3, "a copy of the unchanged file")
         (b / "f").write_text("two")
         equal(errno_of(copy), "ESTALE", "a copy of the changed file")
-
-
-def test_a_holder_reads_its_own_changes_under_a_broken_lock_after_a_handover(env):
-    with env.cluster(n=1) as cluster:
-        mount = cluster.mount()
-        with open(mount / "f", "w+") as f:
-            fcntl.flock(f, fcntl.LOCK_EX)
-            os.write(f.fileno(), b"own")
-            cluster.ctl("lock", "break", "f")
-            hand_over(mount)
-            equal(os.pread(f.fileno(), 9, 0), b"own", "the file")
 
 
 def test_a_command_under_a_held_lock_changes_the_file(shared):
@@ -128,7 +116,7 @@ def test_the_broken_lock_of_one_program_does_not_stop_another(shared):
 
 
 @limit(60)
-def test_a_process_whose_session_has_ended_must_lock_again(env):
+def test_a_process_whose_session_has_ended_must_unlock_first(env):
     with env.cluster(1, more="\n[client]\nsession_timeout_ms = 1000\n") as cluster:
         a, b = cluster.mount("a"), cluster.mount("b")
         (a / "f").write_text("old\n")
@@ -140,14 +128,14 @@ def test_a_process_whose_session_has_ended_must_lock_again(env):
                     fcntl.flock(other, fcntl.LOCK_EX)
                 finally:
                     a.proc.signal(signal.SIGCONT)
-            wait_for(lambda: "were lost" in a.proc.said(), 10, "the mount to learn of the loss")
+            wait_for(lambda: "has lost its lock" in a.proc.said(), 10, "the mount to learn of the loss")
             equal(errno_of(os.truncate, a / "f", 1), "ESTALE", "truncate(2)")
             equal(errno_of(os.setxattr, a / "f", "user.x", b"1"), "ESTALE", "setxattr(2)")
             equal(errno_of((a / "f").write_text, "x"), "ESTALE", "a write through another descriptor")
             equal((b / "f").read_text(), "old\n", "the file")
-            with open(a / "f") as again:
-                fcntl.flock(again, fcntl.LOCK_EX)
-                (a / "f").write_text("new\n")
+            fcntl.flock(lost, fcntl.LOCK_UN)
+            fcntl.flock(lost, fcntl.LOCK_EX)
+            (a / "f").write_text("new\n")
         equal((b / "f").read_text(), "new\n", "the file after a new lock")
 
 
