@@ -212,12 +212,21 @@ void held_lock_restore_loss(struct mount *m, struct held_lock *l)
 	DL_APPEND2(m->lost_locks, l, lost_prev, lost_next);
 }
 
+/* The holder of `l` has opened these files before it released the lost lock, so their truncation must not happen. */
+static void fence_pending_truncations(struct mount *m, const struct held_lock *l)
+{
+	for (struct file *f = m->by_handle; f != NULL; f = f->hh.next)
+		if (f->truncation.state == TRUNCATION_PENDING && fencing_covers_file(m, l, f))
+			f->truncation.lock_is_lost = true;
+}
+
 /* A holder must not read the pages that other programs have fetched since the loss. */
 void held_lock_lose(struct mount *m, struct held_lock *l)
 {
 	struct pages *p = l->file->inode->pages;
 
 	if (l->ranges.len == 0) { /* no program believes that it has this lock */
+		fence_pending_truncations(m, l);
 		held_lock_remove(m, l);
 		return;
 	}
@@ -232,9 +241,7 @@ void held_lock_lose(struct mount *m, struct held_lock *l)
 void held_lock_give_up(struct mount *m, struct held_lock *l)
 {
 	rfs_check(l->lost);
-	for (struct file *f = m->by_handle; f != NULL; f = f->hh.next)
-		if (f->truncation.state == TRUNCATION_PENDING && fencing_covers_file(m, l, f))
-			f->truncation.lock_is_lost = true;
+	fence_pending_truncations(m, l);
 	held_lock_remove(m, l);
 }
 
@@ -279,8 +286,11 @@ void held_lock_check_break(struct mount *m, struct held_lock *l)
 static void note_break(struct mount *m, struct inode *i, uint64_t index)
 {
 	i->broken_index = max_u64(i->broken_index, index);
-	for (struct held_lock *l = i->locks; l != NULL; l = l->next)
+	for (struct held_lock *l = i->locks; l != NULL; l = l->next) {
+		if (l->ranges.len == 0 && l->since_index < index) /* its UNLOCK may wait for a truncation */
+			fence_pending_truncations(m, l);
 		held_lock_check_break(m, l);
+	}
 }
 
 void locks_note_breaks(struct mount *m, const struct fs_result *res)

@@ -60,8 +60,7 @@ def test_a_truncation_under_a_broken_lock_does_not_outlive_the_lock(shared):
         fcntl.lockf(locked, fcntl.LOCK_EX)
         shared.cluster.ctl("lock", "break", f"{a.name}/f")
         fd = os.open(a / "f", os.O_WRONLY | os.O_TRUNC)
-    equal(errno_of(os.close, fd), "ESTALE", "closing")
-    equal((b / "f").read_text(), "old\n", "the file")
+    equal([errno_of(os.close, fd), (b / "f").read_text()], ["ESTALE", "old\n"], "closing, and the file")
 
 
 def test_a_reader_under_a_broken_lock_does_not_see_the_next_writer(shared):
