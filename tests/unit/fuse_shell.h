@@ -73,12 +73,18 @@ static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 	return CALLER_UNKNOWN;
 }
 
+static bool is_exiting(const struct mount *, pid_t)
+{
+	return false;
+}
+
 static const struct mount_processes process_questions = {
         .has_descriptor = has_descriptor,
         .descends_from = descends_from,
         .get_ids = get_ids,
         .newest = find_newest,
         .signals = read_signals,
+        .is_exiting = is_exiting,
 };
 
 static const struct mount_shell test_shell = {

@@ -61,8 +61,11 @@ static bool covers_thread(const struct mount *m, const struct held_lock *l, pid_
 
 	if (!is_visible(m, tid))
 		return has_hidden_holder(m, l);
-	if (l->bytes && l->pid != INIT_PID && is_visible(m, l->pid))
-		return descends_from(m, tid, l->pid);
+	if (l->bytes && descends_from(m, tid, l->pid))
+		return true;
+	if (l->bytes && l->pid != INIT_PID && is_visible(m, l->pid) &&
+	    !m->shell->processes->is_exiting(m, l->pid))
+		return false;
 	for (unsigned n = 0;
 	     n < ANCESTORS_MAX && m->shell->processes->get_ids(m, tid, &process, &parent); n++) {
 		if (has_open_file(m, l, process))
