@@ -55,7 +55,7 @@ static bool has_open_file(const struct mount *m, const struct held_lock *l, pid_
 }
 
 /* An fcntl(2) lock outlives its process only if it belongs to the open file (F_OFD_SETLK). */
-static bool covers_thread(const struct mount *m, const struct held_lock *l, pid_t tid)
+bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid_t tid)
 {
 	pid_t process, parent;
 
@@ -79,7 +79,7 @@ static bool covers_thread(const struct mount *m, const struct held_lock *l, pid_
 
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f)
 {
-	if (f == l->file || descends_from(m, f->pid, l->pid) || covers_thread(m, l, f->pid))
+	if (f == l->file || descends_from(m, f->pid, l->pid) || fencing_covers_thread(m, l, f->pid))
 		return true;
 	/* No process has a descriptor of a released file. */
 	if (!l->bytes && l->file->is_released && descends_from(m, f->pid, l->file->pid))
@@ -92,14 +92,14 @@ bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const
 bool fencing_stops_thread(const struct mount *m, pid_t tid)
 {
 	for (const struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
-		if (covers_thread(m, l, tid))
+		if (fencing_covers_thread(m, l, tid))
 			return true;
 	return false;
 }
 
 static bool covers_caller(const struct request *r, const struct held_lock *l)
 {
-	return r->args.file == l->file || covers_thread(r->mount, l, r->caller);
+	return r->args.file == l->file || fencing_covers_thread(r->mount, l, r->caller);
 }
 
 /* A changed page can come from any mapping of its file. */

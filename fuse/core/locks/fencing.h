@@ -21,6 +21,8 @@ bool fencing_stops_change(const struct request *r);
 /* Whether the caller of `r` has lost a lock of r->inode. */
 bool fencing_stops_read(const struct request *r);
 
+/* Whether thread `tid` holds `l`, or descends from a holder. */
+bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid_t tid);
 /* Whether a holder of `l` has opened `f`, or has inherited it. */
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f);
 

@@ -143,7 +143,7 @@ static bool descends_from_holder(const struct mount *m, pid_t tid, const struct 
 
 static bool has_descriptor_of_lock(const struct mount *m, pid_t tid, const struct held_lock *l)
 {
-	return !l->bytes && file_is_held_by(m, l->file, tid) == PROCESS_YES;
+	return !l->bytes && file_is_held_by(m, l->file, tid) == PROCESS_YES && fencing_covers_thread(m, l, tid);
 }
 
 /* Returns a valid lock of `i` under which thread `tid` may believe to act, or NULL. */
