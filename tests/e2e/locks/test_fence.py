@@ -21,7 +21,7 @@ CHANGES = {
     "fallocate": lambda path, fd: os.posix_fallocate(fd, 0, 100),
     "copy_file_range": lambda path, fd: os.copy_file_range(fd, fd, 1, 0, 2),
     "append": lambda path, fd: append(path, "x"),
-    "open-O_TRUNC": lambda path, fd: os.open(path, os.O_WRONLY | os.O_TRUNC),
+    "open-O_TRUNC": lambda path, fd: os.close(os.open(path, os.O_WRONLY | os.O_TRUNC)),  # the mount truncates at close(2)
     "truncate": lambda path, fd: os.truncate(path, 1),
     "create": lambda path, fd: os.open(f"{path}.new", os.O_WRONLY | os.O_CREAT),
     "mknod": lambda path, fd: os.mknod(f"{path}.new"),
@@ -89,6 +89,7 @@ def test_each_kind_of_lock_fences_until_the_unlock_or_the_close(shared):
             descriptors = app(open_files, a)
             break_lock(shared, a)
             equal(app(try_changes, a, descriptors), ALL_REFUSED, f"under a lost {mode} {kind}")
+            equal(app(os.open, a / "write", os.O_WRONLY | os.O_TRUNC), "ESTALE", "open(2) with O_TRUNC, once the mount knows of the loss")
             equal(app(os.pread, descriptors["write"], 9, 0), b"old", "reading another file")
             equal(describe(b), before, "the files")
             equal(app.lock(fcntl.LOCK_UN) if mode == "shared" else app(os.close, app.fd), None, "releasing the lock")

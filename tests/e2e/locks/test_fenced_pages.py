@@ -48,7 +48,8 @@ def write_through_mapping(site, kind, mapped, save):
         yield locked
         if mapped == "other":
             app(store, app.address, b"own")
-        equal(SAVES[save](app), "EIO", f"the result of {case}")
+        result = SAVES[save](app)  # a call that itself writes the page back gets the error of that write
+        check(result == "EIO" or (result == "ESTALE" and "sync" in save), f"{case} gave {result}")
     for mount in site.there, site.here:
         equal(beginning(mount / data), b"new" if mapped == "locked" else b"old", f"the file of {case} {mount.name}")
 
