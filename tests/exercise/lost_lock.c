@@ -46,6 +46,18 @@ static int any_descriptor(const struct holder *h)
 	}
 }
 
+/* Check that `echo x > file` fails with ESTALE: at open(2) if the mount knows of the loss, and otherwise at write(2).
+ * Without `writes`, only open the file, as `: > file` does. */
+static void redirect(const struct holder *h, bool writes)
+{
+	int fd = open(any_path(h), O_WRONLY | O_CREAT | O_TRUNC, 0644);
+
+	if (fd < 0)
+		expect("open with O_TRUNC", fd, -ESTALE);
+	else if (writes)
+		expect("write", write(fd, "x", 1), -ESTALE);
+}
+
 static void try_a_change(const struct holder *h)
 {
 	enum variant change = LOST_WRITE + below(LOST_UNLINK - LOST_WRITE + 1);
@@ -67,7 +79,7 @@ static void try_a_change(const struct holder *h)
 	else if (change == LOST_UNLINK)
 		expect("unlink", unlink(any_path(h)), -ESTALE);
 	else
-		expect("open with O_TRUNC", open(any_path(h), O_WRONLY | O_CREAT | O_TRUNC, 0644), -ESTALE);
+		redirect(h, change == LOST_REDIRECTION);
 }
 
 static void try_a_change_in_a_child(const struct holder *h)

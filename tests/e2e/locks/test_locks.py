@@ -428,11 +428,11 @@ def test_broken_bytes_stay_fenced_when_their_owner_locks_or_unlocks_others(share
     a, _ = shared.fresh()
     with Locker() as one:
         one("open", str(a / "f"))
-        for other_call in ("U", 5, 5), ("W", 20, 5):
+        for other_call, result in (("U", 5, 5), None), (("W", 20, 5), "ESTALE"):
             equal(one("range", "W", 0, 10), None, "a lock")
             equal(one("write", "one"), 3, "a write with it")
             shared.cluster.ctl("lock", "break", f"{a.name}/f")
-            equal(one("range", *other_call), None, "the call for other bytes")
+            equal(one("range", *other_call), result, "the call for other bytes")
             equal(one("write", "xxx"), "ESTALE", f"a write of the broken bytes after {other_call}")
             equal(one("range", "U", 0, 0), None, "unlock")
 
