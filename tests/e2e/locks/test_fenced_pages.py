@@ -54,6 +54,16 @@ def write_through_mapping(site, kind, mapped, save):
         equal(beginning(mount / data), b"new" if mapped == "locked" else b"old", f"the file of {case} {mount.name}")
 
 
+def exit_with_changed_page(site, kind):
+    locked, data = create(site, f"{kind}-exit"), create(site, f"{kind}-exit.map")
+    with Holder(site.here / locked, kind) as app:
+        address = app(map_shared, app(os.open, site.here / data, os.O_RDWR))
+        yield locked
+        app(store, address, b"own")
+    for mount in site.here, site.there:
+        equal(beginning(mount / data), b"old", f"the file {mount.name} after the exit of a holder of {kind}")
+
+
 def write_as_another_program(site):
     locked, data = create(site, "bystander-lock"), create(site, "bystander.map")
     with Holder(site.here / locked) as holder, Holder(site.here / data, how=None) as app:
@@ -99,6 +109,7 @@ def scenarios(site):
     kinds = "flock", "lockf"
     yield from ((case[0], write_through_mapping(site, *case)) for case in product(kinds, ("locked", "other"), SAVES))
     yield from ((case[0], read_locked_file(site, *case)) for case in product(kinds, READS, ("locked", "new")))
+    yield from ((kind, exit_with_changed_page(site, kind)) for kind in kinds)
     yield "flock", write_as_another_program(site)
 
 
