@@ -5,6 +5,8 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <utlist.h>
+#include "../locks/held_lock.h"
+#include "../locks/optimistic_locks.h"
 #include "../open_files/handle.h"
 #include "../state/last_error.h"
 #include "../open_files/past_inodes.h"
@@ -146,6 +148,23 @@ static bool is_unreadable(const struct request *r, int code)
 	return code == -EACCES || (r->args.op.at != 0 && last_error_is_for_past(code));
 }
 
+/* The holder of such a lock must not get the current pages, but all programs share them. So they stay only for a
+ * moment. */
+static bool has_outdated_lock(const struct inode *i, uint64_t version)
+{
+	for (const struct held_lock *l = i->locks; l != NULL; l = l->next)
+		if (l->lost)
+			return true;
+	return optimistic_has_other_version(i, version);
+}
+
+static bool are_outdated(const struct request *r, const struct pages *p, const struct fs_result *res)
+{
+	if (res->err != 0)
+		return is_unreadable(r, res->err);
+	return p->version < res->attr.version || has_outdated_lock(p->inode, res->attr.version);
+}
+
 static void check_done(struct request *r, const struct fs_result *res)
 {
 	struct pages *p = r->inode->pages;
@@ -154,8 +173,7 @@ static void check_done(struct request *r, const struct fs_result *res)
 	if (p == NULL)
 		return;
 	p->is_checking = false;
-	if (p->version != 0 &&
-	    (is_unreadable(r, res->err) || (res->err == 0 && p->version < res->attr.version))) {
+	if (p->version != 0 && are_outdated(r, p, res)) {
 		p->must_remove = true;
 		check_soon(m, p);
 	} else if (res->err == 0 && !p->must_remove && m->pages.removing != p->inode->ino) {

@@ -184,7 +184,7 @@ bool optimistic_is_holder(const struct request *r)
 
 /* ---- showing the locked version to reads ---- */
 
-static bool has_lock_of_other_version(const struct inode *i, uint64_t version)
+bool optimistic_has_other_version(const struct inode *i, uint64_t version)
 {
 	const struct optimistic_lock *l = i->optimistic_locks;
 
@@ -225,7 +225,7 @@ bool optimistic_show_version(const struct request *r, struct fs_result *res)
 	    r->args.kind == REQUEST_OPTIMISTIC)
 		return true;
 	i = inode_find(&r->mount->inodes, op->ino);
-	if (i == NULL || !has_lock_of_other_version(i, res->attr.version))
+	if (i == NULL || !optimistic_has_other_version(i, res->attr.version))
 		return true;
 	h = find_holding(r, i);
 	if (h.lock == NULL)

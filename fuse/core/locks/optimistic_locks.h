@@ -53,6 +53,9 @@ void optimistic_end_file(struct mount *m, const struct file *f);
 /* Whether the caller of `r` holds an optimistic lock on r->inode. */
 bool optimistic_is_holder(const struct request *r);
 
+/* Whether a lock of the inode is tied to another version than this one. */
+bool optimistic_has_other_version(const struct inode *i, uint64_t version);
+
 /* If the caller of `r` holds a lock and `res` has another version of the file, replace `res` by the
  * locked version. `res` then borrows from the lock. Returns false if the mount cannot show that version. */
 bool optimistic_show_version(const struct request *r, struct fs_result *res);

@@ -7,7 +7,7 @@ import resource
 import signal
 from itertools import product
 
-from harness import check, equal, limit
+from harness import check, equal, limit, wait_for
 from lock_holders import Holder
 from mappings import MAPPABLE, SIZE, load, map_shared, map_without_reading, msync, send_page, store, unmap
 from outage_site import SHORT_SESSION_MS, OutageSite
@@ -103,6 +103,7 @@ def read_locked_file(site, kind, way, descriptor):
         check(result in errors, f"{case} gave {result}, and should give one of {errors}")
         with Holder(site.here / locked, how=None) as other:
             equal(read(other), b"new", f"{case} in another program")
+        wait_for(lambda: read(app) in errors, 5, f"{case} to fail although another program has fetched the page")
 
 
 def scenarios(site):
