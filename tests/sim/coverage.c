@@ -146,6 +146,11 @@ static const struct counter {
         COUNTER(failed_calls, "calls that failed in an outage", 10000),
         COUNTER(waited_calls, "calls that waited through an outage", 2000),
         COUNTER(refused_updates, "updates that failed with ESTALE", 20),
+        COUNTER(lost_batch_locks, "locks that batches lost", 500),
+        COUNTER(fenced_calls, "calls that a lost lock fenced", 2000),
+        COUNTER(changes_after_resume, "changes under an inherited lock", 300),
+        COUNTER(locked_appends, "positions checked after an append", 500),
+        COUNTER(refused_directory_locks, "calls refused for the lock of a directory", 100),
         COUNTER(excused_timeouts, "runs with an excuse for a timeout", 0),
         COUNTER(doubted_timeouts, "of these not only for a short one", 0),
 };

@@ -42,6 +42,8 @@ struct sim_totals {
 	uint64_t api_events, api_locks, api_expired, api_not_made, api_mid_entry;
 	uint64_t covers, claimed_ranges;
 	uint64_t locks_inherited, locks_contested, failed_calls, waited_calls, refused_updates;
+	uint64_t lost_batch_locks, fenced_calls, changes_after_resume, locked_appends,
+	        refused_directory_locks;
 	uint64_t excused_timeouts, doubted_timeouts; /* 0 or 1 */
 };
 

@@ -290,6 +290,28 @@ static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint
 	return count_open_files(m, tid, ino, flags) > 0 ? PROCESS_YES : PROCESS_NO;
 }
 
+static enum flock_answer find_flock(const struct mount *m, pid_t tid, uint64_t ino,
+                                    struct flock_search *s)
+{
+	const struct process *p = kernel_find(kernel_of(m), tid);
+	enum flock_answer answer = FLOCK_NO_DESCRIPTOR;
+
+	for (unsigned fd = 0; p != NULL && !p->is_exiting && fd < PROCESS_FDS; fd++) {
+		const struct open_file *f = p->fds[fd];
+
+		s->n_read += f != NULL;
+		if (f == NULL || f->ino != ino)
+			continue;
+		answer = FLOCK_NOT_EXCLUSIVE;
+		if (f->locker != 0) {
+			s->fd = (int)fd;
+			s->locker = f->locker;
+			return FLOCK_EXCLUSIVE;
+		}
+	}
+	return answer;
+}
+
 static pid_t find_parent(const struct mount *m, pid_t tid)
 {
 	const struct process *p = kernel_find(kernel_of(m), tid);
@@ -386,7 +408,11 @@ static bool is_never_called(const struct mount *m, pid_t tid)
 
 static void grow_file(struct mount *m, uint64_t ino, uint64_t size)
 {
-	if (!EXCUSED(KERNEL_LACKS_PAGE_CACHE))
+	struct kernel *k = kernel_of(m);
+
+	if (ino == k->appended.ino)
+		k->appended.size = max_u64(k->appended.size, size);
+	else if (!EXCUSED(KERNEL_LACKS_PAGE_CACHE))
 		sim_fail(kernel_of(m)->host->sim, "no model takes the size %llu of inode %llu",
 		         ull(size), ull(ino));
 }
@@ -428,6 +454,7 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 static const struct mount_processes process_questions = {
         .has_descriptor = has_descriptor,
         .count_open_files = count_open_files,
+        .find_flock = find_flock,
         .descends_from = descends_from,
         .newest = find_newest,
         .has_handled_reply = has_handled_reply,

@@ -7,7 +7,7 @@
  *   paths.h     the system calls that take a path
  *
  * Each process has one thread, runs as root, and is visible in /proc. The kernel has no page cache, and never sends
- * FUSE_FORGET.
+ * FUSE_FORGET. It grants each flock(2) of a directory at once, so only one process of a host may ask for it.
  *
  * For all loads, the kernel checks that a call never waits where it must not:
  *   - A fatal signal ends each wait.
@@ -33,6 +33,7 @@ struct open_file {
 	int flags;
 	pid_t opener;
 	bool needs_flush; /* each close(2) sends FUSE_FLUSH to the mount */
+	pid_t locker;     /* the process that has locked this directory with flock(2); 0: none */
 	unsigned n_descriptors;
 };
 
@@ -53,6 +54,7 @@ enum syscall_kind {
 	SYSCALL_GETLK,  /* like SYSCALL_SETLK; returns the type of a conflicting lock, or F_UNLCK */
 	SYSCALL_MKDIR,
 	SYSCALL_RMDIR,
+	SYSCALL_UNLINK,
 };
 
 struct syscall {
@@ -120,6 +122,9 @@ struct kernel {
 	bool drops_replies;
 	bool is_linux_6_12; /* otherwise it is 6.1 */
 	struct known_dentries dentries;
+	struct { /* the only file whose size the kernel remembers, to choose the offset of an append */
+		uint64_t ino, size;
+	} appended;
 	pid_t newest_pid;
 	uint64_t last_id; /* the last id that was given to a FUSE request or an open file */
 };
@@ -168,6 +173,8 @@ void kernel_send(struct process *p, const struct kernel_request *r, process_on_r
 
 /* Create a process. It inherits the descriptors of `parent`, which may be NULL. */
 struct process *process_fork(struct kernel *k, const struct process *parent);
+/* The owner of the fcntl(2) locks of a process. It never equals the id of an open file, which owns flock(2) locks. */
+uint64_t process_lock_owner(const struct process *p);
 void process_dup(struct process *p, unsigned from, unsigned to);
 void process_end(struct process *p); /* the process must have closed all its descriptors */
 

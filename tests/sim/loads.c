@@ -12,6 +12,7 @@
 #include "api_clients.h"
 #include "archivist.h"
 #include "availability.h"
+#include "batches.h"
 #include "certs.h"
 #include "copies.h"
 #include "deployer.h"
@@ -45,7 +46,7 @@ const struct load_kind *const load_kinds[SIM_LOADS] = {
         [LOAD_SECRET] = &secret_load,     [LOAD_ARCHIVIST] = &archivist_load,
         [LOAD_ERRANDS] = &errands_load,   [LOAD_SLOW_ENTRIES] = &slow_entries_load,
         [LOAD_ADMIN] = &admin_load,       [LOAD_UPDATERS] = &updaters_load,
-        [LOAD_RANGERS] = &rangers_load,
+        [LOAD_RANGERS] = &rangers_load,   [LOAD_BATCHES] = &batches_load,
 };
 
 struct load_path {

@@ -17,6 +17,7 @@
  *   api_clients.h  clients of etcd's API
  *   copies.h       a mount with a saved copy
  *   updaters.h     programs that read, compute and write across outages, and one host that only reads
+ *   batches.h      programs that change other files under a lock, and lose that lock
  *   secrets.h      an admin who writes a secret, and destroys it
  *   archivist.h    an admin who limits the history, and creates snapshots
  *   certs.h        hosts that join and leave
@@ -50,6 +51,7 @@ enum sim_load_id {
 	LOAD_API,
 	LOAD_COPIES,
 	LOAD_UPDATERS,
+	LOAD_BATCHES,
 	LOAD_SECRET,
 	LOAD_ARCHIVIST,
 	LOAD_ERRANDS,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 #include "kernel.h"
 
 static void start_attempt(struct process *p);
@@ -19,7 +20,8 @@ bool path_call_locks_directory(const struct process *p)
 
 	if (kind == SYSCALL_OPEN)
 		return (p->call.flags & O_CREAT) != 0;
-	return kind == SYSCALL_MKDIR || kind == SYSCALL_RMDIR || kind == SYSCALL_RENAME;
+	return kind == SYSCALL_MKDIR || kind == SYSCALL_RMDIR || kind == SYSCALL_UNLINK ||
+	       kind == SYSCALL_RENAME;
 }
 
 static const char *last_name_of(const char *path)
@@ -104,14 +106,23 @@ static void end_attempt(struct process *p, int err)
 
 /* ---- permission checks and lookups ---- */
 
+/* Linux ignores attributes if the inode has changed since it asked for them. This file only grows, which makes that test
+ * simple. */
+static void note_size(struct kernel *k, const struct fuse_attr *attr)
+{
+	if (attr->ino == k->appended.ino)
+		k->appended.size = max_u64(k->appended.size, attr->size);
+}
+
 static void on_attributes(struct process *p, int err, const void *body, size_t len)
 {
-	(void)body;
 	(void)len;
-	if (err == 0)
-		syscall_continue(p, p->walk.next);
-	else
+	if (err != 0) {
 		end_attempt(p, err);
+		return;
+	}
+	note_size(p->kernel, &((const struct fuse_attr_out *)body)->attr);
+	syscall_continue(p, p->walk.next);
 }
 
 static void check_permission(struct process *p, uint64_t ino, process_step next)
@@ -142,6 +153,8 @@ static void on_looked_up(struct process *p, int err, const void *body, size_t le
 		end_attempt(p, err);
 		return;
 	}
+	if (err == 0)
+		note_size(p->kernel, &((const struct fuse_entry_out *)body)->attr);
 	p->walk.ino = ino_of_entry(err, body);
 	set_dentry(p, p->walk.name, p->walk.ino);
 	p->walk.locks_directory = p->walk.stage != PATH_WALKS;
@@ -160,6 +173,7 @@ static void on_revalidated(struct process *p, int err, const void *body, size_t 
 	if (err == -EINTR || err == -ENOMEM) {
 		end_attempt(p, err);
 	} else if (ino_of_entry(err, body) == p->walk.ino) {
+		note_size(p->kernel, &((const struct fuse_entry_out *)body)->attr);
 		syscall_continue(p, p->walk.next);
 	} else {
 		set_dentry(p, p->walk.name, 0);
@@ -207,7 +221,7 @@ static void on_completed(struct process *p, int err, const void *body, size_t le
 		install_file(p, body);
 	} else if (err == 0 && kind == SYSCALL_MKDIR) {
 		set_dentry(p, p->walk.name, ino_of_entry(err, body));
-	} else if (err == 0 && kind == SYSCALL_RMDIR) {
+	} else if (err == 0 && (kind == SYSCALL_RMDIR || kind == SYSCALL_UNLINK)) {
 		set_dentry(p, p->walk.name, 0);
 	} else if (err == 0 && kind == SYSCALL_RENAME) {
 		set_dentry(p, last_name_of(p->call.old_name), 0);
@@ -235,8 +249,9 @@ static void on_created(struct process *p, int err, const void *body, size_t len)
 static void send_open(struct process *p)
 {
 	const struct fuse_open_in in = {.flags = (uint32_t)(p->call.flags & ~O_CREAT)};
+	const uint32_t opcode = (p->call.flags & O_DIRECTORY) != 0 ? FUSE_OPENDIR : FUSE_OPEN;
 
-	syscall_send(p, FUSE_OPEN, p->walk.ino, &in, sizeof(in), on_completed);
+	syscall_send(p, opcode, p->walk.ino, &in, sizeof(in), on_completed);
 }
 
 static void send_truncate(struct process *p)
@@ -264,9 +279,9 @@ static void send_mkdir(struct process *p)
 	kernel_send(p, &r, on_completed);
 }
 
-static void send_rmdir(struct process *p)
+static void send_removal(struct process *p)
 {
-	send_name(p, FUSE_RMDIR, on_completed);
+	send_name(p, p->call.kind == SYSCALL_RMDIR ? FUSE_RMDIR : FUSE_UNLINK, on_completed);
 }
 
 static void send_rename(struct process *p)
@@ -313,8 +328,8 @@ static void change_directory(struct process *p)
 		complete(p, p->walk.dir, kind == SYSCALL_OPEN ? send_create : send_mkdir);
 	} else if (!exists) {
 		end_attempt(p, -ENOENT);
-	} else if (kind == SYSCALL_RMDIR) {
-		complete(p, p->walk.dir, send_rmdir);
+	} else if (kind == SYSCALL_RMDIR || kind == SYSCALL_UNLINK) {
+		complete(p, p->walk.dir, send_removal);
 	} else {
 		p->walk.old_ino = p->walk.ino;
 		strcpy(p->walk.name, last_name_of(p->call.name));

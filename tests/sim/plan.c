@@ -94,7 +94,7 @@ static void tune_times(struct sim_plan *p)
 {
 	if (p->links + p->transfers != 0) /* the lines add the delay */
 		p->delay_max_us = p->delay_min_us;
-	if (p->links + p->slow_entries + p->errand_every_us + p->takeover + p->updates != 0)
+	if (p->links + p->slow_entries + p->errand_every_us + p->takeover + p->updates + p->batches != 0)
 		p->run_us = MAX(p->run_us, 6000000);
 	if (p->admin + p->disaster != 0) {
 		p->job_us = MIN(p->job_us, 10000);

@@ -82,7 +82,7 @@ struct sim_plan {
 	/* ---- the loads (loads.h) ---- */
 	/* The number of clients of each kind. */
 	uint64_t clients, mounts, workstations, walkers, editors;
-	uint64_t deploys, maps, locks, shares, ranges, holds, api, copies, updates, admin;
+	uint64_t deploys, maps, locks, shares, ranges, holds, api, copies, updates, batches, admin;
 	uint64_t sync_turns; /* how many hosts of `raftctl sync` may test at once */
 	/* The probability that a change comes with a local edit on a sync host. */
 	uint64_t sync_edits;

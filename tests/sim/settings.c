@@ -51,6 +51,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         LOAD(api, 130, 1, 1),
         LOAD(copies, 800, 1, 1),
         LOAD(updates, 130, 1, 1),
+        LOAD(batches, 120, 1, 1),
         LOAD(admin, 58, 1, 1),
         LOAD(rights_every_us, 90, 20000, 200000),
         LOAD(errand_every_us, 130, 50000, 200000),

@@ -209,6 +209,7 @@ struct sim {
 	struct sim_api *api;
 	struct sim_copies *copies;
 	struct sim_updaters *updaters;
+	struct sim_batches *batches;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];

@@ -5,6 +5,7 @@
 #include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../src/base/minmax.h"
 #include "kernel.h"
 
 #define INIT_PID      1
@@ -49,9 +50,7 @@ void process_end(struct process *p)
 	*p = (struct process){0};
 }
 
-/* The owner of the fcntl(2) locks of a process. It never equals the id of an open file, which owns flock(2)
- * locks. */
-static uint64_t lock_owner_of(const struct process *p)
+uint64_t process_lock_owner(const struct process *p)
 {
 	return (uint64_t)p->pid << 32;
 }
@@ -100,7 +99,7 @@ static void send_read(struct process *p, const struct open_file *f)
 	                                .offset = p->call.offset,
 	                                .size = p->call.size,
 	                                .read_flags = FUSE_READ_LOCKOWNER,
-	                                .lock_owner = lock_owner_of(p),
+	                                .lock_owner = process_lock_owner(p),
 	                                .flags = (uint32_t)f->flags};
 
 	syscall_send(p, FUSE_READ, f->ino, &in, sizeof(in), on_read);
@@ -108,7 +107,11 @@ static void send_read(struct process *p, const struct open_file *f)
 
 static void on_written(struct process *p, int err, const void *body, size_t len)
 {
+	struct kernel *k = p->kernel;
+
 	(void)len;
+	if (err == 0 && p->fds[p->call.fd]->ino == k->appended.ino)
+		k->appended.size = max_u64(k->appended.size, p->call.offset + p->call.size);
 	syscall_end(p, err != 0 ? err : (int)((const struct fuse_write_out *)body)->size);
 }
 
@@ -118,7 +121,7 @@ static void send_write(struct process *p, const struct open_file *f)
 	                                 .offset = p->call.offset,
 	                                 .size = p->call.size,
 	                                 .write_flags = FUSE_WRITE_LOCKOWNER,
-	                                 .lock_owner = lock_owner_of(p),
+	                                 .lock_owner = process_lock_owner(p),
 	                                 .flags = (uint32_t)f->flags};
 	const struct kernel_request r = {FUSE_WRITE,    f->ino,     &in,
 	                                 p->call.bytes, sizeof(in), p->call.size};
@@ -145,7 +148,7 @@ static void send_lock(struct process *p, const struct open_file *f)
 	const uint64_t size = p->call.has_range ? p->call.size : LOCKED_BYTES;
 	const uint64_t start = p->call.has_range ? p->call.offset : 0;
 	const struct fuse_lk_in in = {.fh = f->fh,
-	                              .owner = is_flock ? f->id : lock_owner_of(p),
+	                              .owner = is_flock ? f->id : process_lock_owner(p),
 	                              .lk = {.start = start,
 	                                     .end = is_flock ? INT64_MAX : start + size - 1,
 	                                     .type = (uint32_t)p->call.flags,
@@ -157,6 +160,19 @@ static void send_lock(struct process *p, const struct open_file *f)
 	else
 		syscall_send(p, p->call.waits ? FUSE_SETLKW : FUSE_SETLK, f->ino, &in, sizeof(in),
 		             on_last_reply);
+}
+
+static bool is_directory(const struct open_file *f)
+{
+	return (f->flags & O_DIRECTORY) != 0;
+}
+
+/* Linux does not ask the mount. */
+static void lock_directory(struct process *p, struct open_file *f)
+{
+	rfs_check(p->call.flags == F_WRLCK);
+	f->locker = p->pid;
+	syscall_end(p, 0);
 }
 
 static void send_set_owner(struct process *p, const struct open_file *f)
@@ -189,6 +205,7 @@ static void drop_closed_file(struct process *p)
 {
 	struct open_file *f = p->closing;
 	const struct fuse_release_in in = {.fh = f->fh, .flags = (uint32_t)f->flags};
+	const uint32_t opcode = is_directory(f) ? FUSE_RELEASEDIR : FUSE_RELEASE;
 	uint64_t ino = f->ino;
 
 	p->closing = NULL;
@@ -197,7 +214,7 @@ static void drop_closed_file(struct process *p)
 		return;
 	}
 	free(f);
-	syscall_send(p, FUSE_RELEASE, ino, &in, sizeof(in), on_released);
+	syscall_send(p, opcode, ino, &in, sizeof(in), on_released);
 }
 
 static void on_flushed(struct process *p, int err, const void *body, size_t len)
@@ -210,11 +227,11 @@ static void on_flushed(struct process *p, int err, const void *body, size_t len)
 
 static void close_descriptor(struct process *p, struct open_file *f)
 {
-	const struct fuse_flush_in in = {.fh = f->fh, .lock_owner = lock_owner_of(p)};
+	const struct fuse_flush_in in = {.fh = f->fh, .lock_owner = process_lock_owner(p)};
 
 	p->fds[p->call.fd] = NULL;
 	p->closing = f;
-	if (f->needs_flush)
+	if (f->needs_flush && !is_directory(f))
 		syscall_send(p, FUSE_FLUSH, f->ino, &in, sizeof(in), on_flushed);
 	else
 		drop_closed_file(p);
@@ -226,7 +243,8 @@ bool syscall_changes(const struct syscall *call)
 		return (call->flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0;
 	return call->kind == SYSCALL_TRUNCATE || call->kind == SYSCALL_WRITE ||
 	       call->kind == SYSCALL_SET_OWNER || call->kind == SYSCALL_RENAME ||
-	       call->kind == SYSCALL_MKDIR || call->kind == SYSCALL_RMDIR;
+	       call->kind == SYSCALL_MKDIR || call->kind == SYSCALL_RMDIR ||
+	       call->kind == SYSCALL_UNLINK;
 }
 
 bool syscall_locks(const struct syscall *call)
@@ -245,12 +263,22 @@ void syscall_start(struct process *p, process_step on_return)
 	case SYSCALL_OPEN:
 	case SYSCALL_MKDIR:
 	case SYSCALL_RMDIR:
+	case SYSCALL_UNLINK:
 	case SYSCALL_RENAME:
 	case SYSCALL_TRUNCATE: path_call_start(p); break;
 	case SYSCALL_READ: send_read(p, f); break;
-	case SYSCALL_WRITE: send_write(p, f); break;
+	case SYSCALL_WRITE:
+		if (f->ino == p->kernel->appended.ino && (f->flags & O_APPEND) != 0)
+			p->call.offset = (uint32_t)p->kernel->appended.size;
+		send_write(p, f);
+		break;
 	case SYSCALL_FSYNC: send_fsync(p, f); break;
 	case SYSCALL_FLOCK:
+		if (is_directory(f))
+			lock_directory(p, f);
+		else
+			send_lock(p, f);
+		break;
 	case SYSCALL_GETLK:
 	case SYSCALL_SETLK: send_lock(p, f); break;
 	case SYSCALL_SET_OWNER: send_set_owner(p, f); break;

@@ -671,6 +671,7 @@ void watch_syscall_begin(struct script_watch *sw, struct process *p)
 	case SYSCALL_GETLK:
 	case SYSCALL_MKDIR:
 	case SYSCALL_RMDIR:
+	case SYSCALL_UNLINK:
 	case SYSCALL_RENAME:
 	case SYSCALL_TRUNCATE:
 	case SYSCALL_FSYNC: break;
@@ -695,6 +696,7 @@ void watch_syscall_end(struct script_watch *sw, const struct process *p)
 	case SYSCALL_GETLK:
 	case SYSCALL_MKDIR:
 	case SYSCALL_RMDIR:
+	case SYSCALL_UNLINK:
 	case SYSCALL_RENAME:
 	case SYSCALL_TRUNCATE:
 	case SYSCALL_FSYNC: break;
