@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
-#include "../../src/store/records/versions.h"
 #include "loads.h"
 #include "mount_limits.h"
 #include "tree_copy.h"
@@ -376,7 +375,7 @@ void batch_begin_lock(struct batches_model *m, struct batch_watch *w, const stru
 		return;
 	}
 	h.owner = kind == BATCH_FCNTL ? process_lock_owner(p) : p->fds[p->call.fd]->id;
-	h.has_old_version = store_version(m->sim->newest) < 10;
+	h.has_old_version = watch_sessions_lack_fences(m->sim);
 	w->hold = add_hold(m, h);
 }
 

@@ -49,6 +49,11 @@ static bool has_lost_locks(const struct rangers_model *m, const struct ranger_st
 	return r->is_broken || watch_sessions_fate(m->sim, &all) == LOCK_IS_LOST;
 }
 
+static bool may_be_unfenced(const struct rangers_model *m)
+{
+	return watch_sessions_had_unfenced_break(m->sim, m->ino) && EXCUSED(OLD_PROTOCOL_FENCES_LATE);
+}
+
 /* A writer may pass the shared locks of `r` if their cache lease has ended before their host was served. */
 static void note_passing_writer(struct ranger_state *r)
 {
@@ -97,7 +102,7 @@ void rangers_follow_command(struct rangers_model *m, const struct store_cmd *cmd
 		return;
 	m->sim->totals.covers += object_op_takes_cover(op);
 	m->sim->totals.claimed_ranges += op->kind == FS_OP_LOCK && object_op_is_claim(op);
-	if (op->kind == FS_OP_WRITE && op->write.data_len == CELL_BYTES)
+	if (op->kind == FS_OP_WRITE && op->write.data_len == CELL_BYTES && !may_be_unfenced(m))
 		check_no_holder(m, &m->all[get_le64(op->write.data) >> WRITER_SHIFT],
 		                (unsigned)op->write.offset / CELL_BYTES, CELL_EXCLUSIVE,
 		                m->sim->now_us, "writes");
@@ -165,21 +170,9 @@ static void check_conflict(struct rangers_model *m, const struct ranger_state *r
 		sim_fail(m->sim, "ranger %d meets a lock that nobody has", number_of(m, r));
 }
 
-/* Whether the call has locked every cell that the process held before. */
-static bool has_locked_all_again(const struct ranger_state *r, const struct syscall *call)
-{
-	for (unsigned i = 0; i < CELLS; i++)
-		if (r->cells[i].held != CELL_FREE && !concerns_cell(call, i))
-			return false;
-	return call->result == 0 && mode_of(call) != CELL_FREE;
-}
-
 static void end_lock(struct rangers_model *m, struct ranger_state *r, const struct syscall *call)
 {
 	const enum cell_mode mode = mode_of(call);
-	const bool is_new_lock = r->is_broken && ranger_holds_any(r) &&
-	                         has_locked_all_again(r, call) &&
-	                         EXCUSED(BROKEN_LOCK_IS_TAKEN_AGAIN);
 
 	if (mode != CELL_FREE && !ranger_holds_any(r))
 		r->session = client_session(r->kernel->host->client);
@@ -188,7 +181,6 @@ static void end_lock(struct rangers_model *m, struct ranger_state *r, const stru
 
 		if (!concerns_cell(call, i))
 			continue;
-		c->has_value &= !is_new_lock;
 		if (call->result == -EAGAIN && c->held != c->before) {
 			c->held = c->before;
 			c->held_since_us = m->sim->now_us;
@@ -224,7 +216,7 @@ static void end_access(struct rangers_model *m, struct ranger_state *r, const st
 	struct ranger_cell *c = &r->cells[call->offset / CELL_BYTES];
 	const uint64_t value = call->result == CELL_BYTES ? get_le64(call->bytes) : 0;
 
-	if (call->kind == SYSCALL_READ && c->has_value && value != c->value)
+	if (call->kind == SYSCALL_READ && c->has_value && value != c->value && !may_be_unfenced(m))
 		sim_fail(m->sim, "ranger %d sees its locked cell change from %llx to %llx",
 		         number_of(m, r), ull(c->value), ull(value));
 	c->value = value;
@@ -234,10 +226,8 @@ static void end_access(struct rangers_model *m, struct ranger_state *r, const st
 static bool is_failure_of_lock(const struct rangers_model *m, const struct ranger_state *r,
                                int result)
 {
-	if (result == -ESTALE || result == -ENOLCK || result == -EDEADLK)
-		return has_lost_locks(m, r) || r->may_be_overtaken;
-	/* A waiting call fails if its process loses a lock meanwhile. */
-	return (result == -ETIMEDOUT || result == -EROFS) && has_lost_locks(m, r);
+	return (result == -ESTALE || result == -ENOLCK || result == -EDEADLK) &&
+	       (has_lost_locks(m, r) || r->may_be_overtaken);
 }
 
 /* A read-only mount cannot create the file. updaters_model.c checks which reads a stale mount must answer. */

@@ -44,6 +44,12 @@ static bool only_reads(const struct sharer *x)
 	return x == x->host->sim->sharers->all;
 }
 
+static bool may_be_unfenced(const struct sim *s)
+{
+	return watch_sessions_had_unfenced_break(s, s->sharers->all[0].ino) &&
+	       EXCUSED(OLD_PROTOCOL_FENCES_LATE);
+}
+
 /* Record a fact about one round, in which a writer makes two writes under its lock. The facts are "the writer has
  * finished both writes" and "the reader has seen only the first write". Fail the simulation if both are true. The
  * second alone is fine: a writer that fails may leave half of its work, as on a local disk. */
@@ -51,7 +57,7 @@ static void add_fact(struct sim *s, uint64_t round, enum round_fact fact)
 {
 	rfs_check(round < ROUNDS_MAX);
 	s->sharers->facts[round] |= (uint8_t)fact;
-	if (s->sharers->facts[round] == (ROUND_FINISHED | ROUND_SEEN_HALF))
+	if (s->sharers->facts[round] == (ROUND_FINISHED | ROUND_SEEN_HALF) && !may_be_unfenced(s))
 		sim_fail(s, "the holder of a shared lock has seen half of round %llu", ull(round));
 }
 
@@ -88,7 +94,7 @@ static void check_read(struct sharer *x, const struct syscall *call)
 	load_note_success(x->host->load);
 	if (x->step == STEP_FIRST)
 		memcpy(x->first_read, call->bytes, FILE_BYTES);
-	else if (memcmp(x->first_read, call->bytes, FILE_BYTES) != 0)
+	else if (memcmp(x->first_read, call->bytes, FILE_BYTES) != 0 && !may_be_unfenced(s))
 		sim_fail(s, "the holder of a shared lock has seen the file change");
 	if (get_le64(call->bytes) != get_le64(call->bytes + 8))
 		add_fact(s, get_le64(call->bytes), ROUND_SEEN_HALF);

@@ -27,7 +27,6 @@ struct value {
 	uint64_t base;       /* the value from which it was computed */
 	raft_index shown_at; /* the entry that made it the contents of its file; 0: none */
 	bool is_written, is_refused;
-	uint64_t n_breaks; /* of its file, when its program began */
 
 	uint64_t ino, began_us; /* of its write(2) */
 	bool awaits_log; /* its file had a name then, and the write has not reached the log yet */
@@ -143,8 +142,8 @@ static void check_update(struct updaters_model *m, enum updated_file file, uint6
 	sim_trace(m->sim, "%s gets the value %llu, which was computed from %llu",
 	          updated_paths[file], ull(number), ull(v->base));
 	if (is_locked(file) && v->base != m->files[file].value &&
-	    !(file == UPDATED_UNDER_FCNTL && v->n_breaks != m->files[file].n_breaks &&
-	      EXCUSED(BREAK_MAY_HIT_LOCK_CALL)))
+	    !(watch_sessions_had_unfenced_break(m->sim, m->files[file].ino) &&
+	      EXCUSED(OLD_PROTOCOL_FENCES_LATE)))
 		sim_fail(m->sim,
 		         "%s: its update under a lock replaces the value %llu, but has read %llu",
 		         v->host->name, ull(m->files[file].value), ull(v->base));
@@ -250,8 +249,7 @@ static void end_read(struct updaters_model *m, struct update *u, const struct sy
 	u->locked_value = u->has_lock ? base : 0;
 	u->view->newest[u->file] = max_u64(u->view->newest[u->file], shown_at);
 	if (!u->kernel->options.ro)
-		u->value = add_value(
-		        m, (struct value){u->kernel->host, u->file, base, .n_breaks = u->n_breaks});
+		u->value = add_value(m, (struct value){u->kernel->host, u->file, .base = base});
 }
 
 void update_begin_call(struct updaters_model *m, struct update *u, struct process *p)
@@ -341,7 +339,7 @@ static void check_error(struct updaters_model *m, const struct update *u, const 
 		return;
 	if (result == -EAGAIN && is_lock && !p->call.waits && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED))
 		return;
-	if ((result == -EROFS || result == -ETIMEDOUT || result == -ENOLCK) && has_lost_lock(m, u))
+	if (result == -ENOLCK && is_lock && has_lost_lock(m, u))
 		return;
 	if ((result == -EROFS || result == -ETIMEDOUT) && is_lock && p->call.flags == F_WRLCK &&
 	    u->kernel->mount.stale)

@@ -237,6 +237,8 @@ static void check_counter(struct sim *s, enum script_file file, uint64_t session
 	const struct record *old = &s->files->records[newest_record(f)];
 	const struct record *new = &s->files->records[number];
 
+	if (watch_sessions_had_unfenced_break(s, f->ino) && EXCUSED(OLD_PROTOCOL_FENCES_LATE))
+		return;
 	if (!has_lock(s, f->ino, session) && !keeps_lock(s, f->ino, session))
 		sim_fail(s, "session %llu changes the file \"%s\" without its lock", ull(session),
 		         script_file_name(file));
@@ -362,7 +364,7 @@ static bool is_losing_lock(const struct script_watch *sw)
 	return false;
 }
 
-/* Whether the script's session has ended, or another client has taken the lock or changed the file during a suspension. */
+/* Whether the script's session has ended, or another client has taken the lock during a suspension. */
 static bool has_lost_lock_with_session(const struct script_watch *sw)
 {
 	struct fs_lock l = {file_of_script(sw)->ino, .session = sw->lock.session};
@@ -642,9 +644,7 @@ static void check_result(struct script_watch *sw, const struct process *p)
 		return;
 	if (result == -EDEADLK && waits && EXCUSED(DEADLOCKS_ARE_NOT_PREDICTED))
 		return;
-	/* A call that has waited must not do what its program meant to do under a lock. */
-	if ((result != -EROFS && result != -ETIMEDOUT) || !has_lost_lock(sw))
-		mount_check_syscall(p);
+	mount_check_syscall(p);
 	sw->has_failed |= result < 0;
 	if (p->call.kind == SYSCALL_CLOSE && !sw->has_failed)
 		load_note_host_success(sw->host);

@@ -27,7 +27,7 @@ struct past_session {
 	bool has_ended;         /* without an heir */
 	struct lock_set own;    /* its suspended locks */
 	struct lock_set rivals; /* those that other sessions have held during the suspension */
-	struct buf spoiled;     /* the inodes that were changed during the suspension */
+	struct buf spoiled;     /* the inodes for which is_spoiled() was true when the heir came */
 	struct buf broken;      /* the inodes whose locks a break has removed from `own` */
 	UT_hash_handle hh;
 };
@@ -36,6 +36,7 @@ struct sessions_watch {
 	struct past_session *by_id;
 	struct lock_set held;      /* by all open sessions */
 	struct buf locked, mapped; /* the inodes that were ever locked, or mapped under a lock */
+	struct buf unfenced;       /* see watch_sessions_had_unfenced_break() */
 };
 
 /* ---- sets of inodes and locks ---- */
@@ -137,28 +138,38 @@ static bool awaits_heir(const struct past_session *p)
 	return p != NULL && p->heir == 0 && !p->has_ended;
 }
 
-static bool has_changed(struct sim *s, uint64_t ino, raft_index since)
+bool watch_sessions_lack_fences(const struct sim *s)
+{
+	return store_version(s->newest) < FS_VERSION_2_0;
+}
+
+bool watch_sessions_had_unfenced_break(const struct sim *s, uint64_t ino)
+{
+	return has_inode(&s->sessions->unfenced, ino);
+}
+
+/* Whether an heir cannot get the locks of this file, whoever has wanted them. */
+static bool is_spoiled(struct sim *s, uint64_t ino, raft_index since)
 {
 	struct fs_result res;
 
 	rfs_check(store_read(s->newest, &(struct fs_op){FS_OP_GETATTR, .ino = ino}, &res, NULL) ==
 	          0);
-	return res.err != 0 || res.attr.version >= since;
+	return res.err != 0 || (watch_sessions_lack_fences(s) && res.attr.version >= since);
 }
 
-static bool is_contested(struct sim *s, const struct past_session *p, const struct fs_lock *l)
+static bool is_contested(const struct past_session *p, const struct fs_lock *l)
 {
 	for (size_t i = 0; i < p->rivals.n; i++)
 		if (are_in_conflict(&p->rivals.at[i], l))
 			return true;
-	return has_inode(&p->spoiled, l->ino) ||
-	       (p->heir == 0 && has_changed(s, l->ino, p->suspended_at));
+	return has_inode(&p->spoiled, l->ino);
 }
 
-static bool loses_file(struct sim *s, const struct past_session *p, uint64_t ino)
+static bool loses_file(const struct past_session *p, uint64_t ino)
 {
 	for (size_t i = 0; i < p->own.n; i++)
-		if (p->own.at[i].ino == ino && is_contested(s, p, &p->own.at[i]))
+		if (p->own.at[i].ino == ino && is_contested(p, &p->own.at[i]))
 			return true;
 	return false;
 }
@@ -176,8 +187,8 @@ enum lock_fate watch_sessions_fate(struct sim *s, const struct fs_lock *l)
 {
 	for (const struct past_session *p = find_session(s, l->session); p != NULL;
 	     p = find_session(s, p->heir)) {
-		if (p->has_ended || has_inode(&p->broken, l->ino) || is_contested(s, p, l) ||
-		    loses_file(s, p, l->ino))
+		if (p->has_ended || has_inode(&p->broken, l->ino) || is_contested(p, l) ||
+		    loses_file(p, l->ino))
 			return LOCK_IS_LOST;
 		if (p->heir == 0)
 			return LOCK_IS_SUSPENDED;
@@ -276,7 +287,7 @@ static void check_inherited(struct sim *s, const struct past_session *p, const s
 {
 	for (size_t i = 0; i < got->n; i++)
 		if (!has_lock(&p->own, &got->at[i]) || is_cover(&got->at[i]) ||
-		    loses_file(s, p, got->at[i].ino))
+		    loses_file(p, got->at[i].ino))
 			sim_fail(s,
 			         "the heir of session %llu gets a lock of inode %llu that it has "
 			         "lost",
@@ -284,7 +295,7 @@ static void check_inherited(struct sim *s, const struct past_session *p, const s
 	for (size_t i = 0; i < p->own.n; i++) {
 		const struct fs_lock *l = &p->own.at[i];
 
-		if (!has_lock(got, l) && !is_cover(l) && !loses_file(s, p, l->ino) &&
+		if (!has_lock(got, l) && !is_cover(l) && !loses_file(p, l->ino) &&
 		    !has_rival_for_mapping(s, p, l->ino))
 			sim_fail(s,
 			         "session %llu loses a lock of inode %llu that nobody has wanted",
@@ -301,7 +312,7 @@ static void resume_session(struct sim *s, struct past_session *p, const struct f
 
 	read_held_locks(&got, res);
 	for (size_t at = 0; at < locked->len; at += sizeof(uint64_t))
-		if (has_changed(s, get_le64(locked->data + at), p->suspended_at))
+		if (is_spoiled(s, get_le64(locked->data + at), p->suspended_at))
 			add_inode(&p->spoiled, get_le64(locked->data + at));
 	p->heir = res->value;
 	sim_trace(s, "session %llu inherits %zu of the %zu locks of session %llu", ull(p->heir),
@@ -338,8 +349,10 @@ static void note_lock(struct sim *s, const struct store_cmd *cmd)
 }
 
 /* A break removes the locks that are in the log. It does not affect a lock that a mount claims later. */
-static void note_break(struct sim *s, uint64_t ino)
+static void note_break(struct sim *s, uint64_t ino, uint64_t n_removed)
 {
+	if (n_removed > 0 && watch_sessions_lack_fences(s))
+		add_inode(&s->sessions->unfenced, ino);
 	for (struct past_session *p = s->sessions->by_id; p != NULL; p = p->hh.next)
 		if (awaits_heir(p) && remove_locks_of(&p->own, ino))
 			add_inode(&p->broken, ino);
@@ -377,7 +390,7 @@ static void follow_command(struct sim *s, const struct store_cmd *cmd, const str
 	if (op->kind == FS_OP_LOCK || op->kind == FS_OP_LOCK_MAP)
 		note_lock(s, cmd);
 	else if (op->kind == FS_OP_LOCK_BREAK)
-		note_break(s, res->attr.ino);
+		note_break(s, res->attr.ino, res->value);
 	else if (op->kind == FS_OP_SESSION_OPEN)
 		open_session(s, op, res);
 	else if (op->kind == FS_OP_SESSION_CLOSE)
@@ -420,5 +433,6 @@ void watch_sessions_free(struct sessions_watch *w)
 	free(w->held.at);
 	buf_free(&w->locked);
 	buf_free(&w->mapped);
+	buf_free(&w->unfenced);
 	free(w);
 }

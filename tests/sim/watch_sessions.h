@@ -1,7 +1,8 @@
 /* A model of what happens to the locks of a suspended session (docs/internals/mount-design.md). It covers all loads.
  *
- * A suspended lock is *contested* once another session holds a conflicting lock, or the file changes. The heir of the session
- * must get exactly the locks of the files without a contested lock, except those that an administrator has broken. */
+ * A suspended lock is *contested* once another session holds a conflicting lock. The heir of the session must get exactly
+ * the locks of the files without a contested lock, except those that an administrator has broken. Before protocol version
+ * 10, a change of the file contests its locks too. */
 #ifndef RFS_SIM_WATCH_SESSIONS_H
 #define RFS_SIM_WATCH_SESSIONS_H
 
@@ -22,6 +23,10 @@ void watch_sessions_applied(struct sim *s, const struct store_cmd *cmd,
 /* What has become of the lock `l`, which was granted in the session l->session. This also works for a lock that a mount
  * has granted itself. It ignores unlocks, and breaks while the session was open. */
 enum lock_fate watch_sessions_fate(struct sim *s, const struct fs_lock *l);
+/* Whether the cluster uses a protocol version whose changes have no fence (src/model/fence.h). */
+bool watch_sessions_lack_fences(const struct sim *s);
+/* Whether a break has removed a lock of this file at such a version. Its holder may have gone on writing. */
+bool watch_sessions_had_unfenced_break(const struct sim *s, uint64_t ino);
 /* These two know only the sessions that have been suspended or ended. Any other number counts as open. */
 bool watch_sessions_is_open(const struct sim *s, uint64_t session);
 bool watch_sessions_has_ended(const struct sim *s, uint64_t session); /* without an heir */
