@@ -259,6 +259,19 @@ static bool is_being_upgraded(const struct held_lock *l)
 	return false;
 }
 
+/* The UNLOCK of a released lock waits for the truncations that began under it. They are lost with that lock. */
+static void lose_truncations_of_released_locks(const struct inode *i)
+{
+	for (struct file *f = i->files; f != NULL; f = f->next) {
+		struct truncation *t = &f->truncation;
+		const struct held_lock *l = held_lock_find(i, t->lock.owner, t->lock.bytes);
+
+		if (t->state == TRUNCATION_PENDING && t->lock.exists && !t->lock.has_survived)
+			t->lock_is_lost |= l == NULL || l->ranges.len == 0;
+		t->lock.has_survived = false;
+	}
+}
+
 void locks_lose_all(struct mount *m)
 {
 	struct held_lock *l, *next;
@@ -266,6 +279,7 @@ void locks_lose_all(struct mount *m)
 	m->last_break_index = 0;
 	for (struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
 		i->broken_index = 0;
+		lose_truncations_of_released_locks(i);
 		DL_FOREACH_SAFE (i->locks, l, next) {
 			if (l->has_survived || l->lost)
 				l->has_survived = false;
@@ -286,6 +300,7 @@ void held_lock_check_break(struct mount *m, struct held_lock *l)
 static void note_break(struct mount *m, struct inode *i, uint64_t index)
 {
 	i->broken_index = max_u64(i->broken_index, index);
+	lose_truncations_of_released_locks(i);
 	for (struct held_lock *l = i->locks; l != NULL; l = l->next) {
 		if (l->ranges.len == 0 && l->since_index < index) /* its UNLOCK may wait for a truncation */
 			fence_pending_truncations(m, l);

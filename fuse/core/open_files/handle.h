@@ -28,7 +28,7 @@ struct truncation {
 	pid_t newest_pid;      /* at open(2); only later processes can have inherited the file */
 	uint32_t n_similar;    /* file_count_similar(), less the files closed since */
 	struct {               /* the lock under which the file was opened; see struct held_lock */
-		bool exists, bytes;
+		bool exists, bytes, has_survived;
 		uint64_t owner;
 	} lock;
 };
