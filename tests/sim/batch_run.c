@@ -83,7 +83,7 @@ static void add_locking(struct batch *b)
 static void choose_steps(struct batch *b)
 {
 	struct rng *r = &sim_of(b)->rng;
-	const bool has_child = rng_permille(r, 500), truncates_late = rng_permille(r, 100);
+	const bool has_child = rng_permille(r, 500), truncates_late = rng_permille(r, 200);
 
 	add_step(b, BATCH_OPEN_LOCK);
 	if (b->lock != BATCH_UNLOCKED)
@@ -99,6 +99,8 @@ static void choose_steps(struct batch *b)
 	}
 	if (truncates_late)
 		add_step(b, BATCH_OPEN_TRUNCATED);
+	if (truncates_late && b->lock != BATCH_DIRECTORY && rng_permille(r, 600))
+		add_step(b, BATCH_WRITE_LOCK);
 	if (b->lock != BATCH_UNLOCKED && b->lock != BATCH_DIRECTORY && rng_permille(r, 600))
 		add_step(b, BATCH_UNLOCK);
 	else

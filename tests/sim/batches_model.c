@@ -164,7 +164,13 @@ static void find_rivals(struct batches_model *m, struct batch_hold *h)
 	struct fs_lock l;
 
 	while (next_similar_lock(m, h, &list, &l)) {
-		if (is_of_same_mount(m, h, &l) || (h->is_shared && (l.flags & FS_F_LOCK_SHARED) != 0))
+		if (is_of_same_mount(m, h, &l)) {
+			if (h->kind == BATCH_FLOCK && (l.owner == 0 || l.owner == h->owner))
+				h->is_reserved = l.owner == 0;
+			continue;
+		}
+		h->may_be_lost |= h->is_reserved;
+		if (h->is_shared && (l.flags & FS_F_LOCK_SHARED) != 0)
 			continue;
 		h->may_be_lost = true;
 		if (l.owner != 0)
@@ -298,6 +304,14 @@ static bool may_pass_old_nodes(const struct batches_model *m, const struct batch
 	       was_broken_or_overtaken && EXCUSED(OLD_PROTOCOL_FENCES_LATE);
 }
 
+static bool outlives_unnoticed_loss(const struct batches_model *m, const struct batch_change *c)
+{
+	const struct batch_hold *h = &m->holds[c->hold];
+
+	return c->truncated_ino != 0 && h->state == HOLD_RELEASED && !h->was_refused &&
+	       EXCUSED(TRUNCATION_OUTLIVES_LOCK);
+}
+
 static void check_append(struct batches_model *m, const struct batch_change *c, uint64_t size)
 {
 	const struct batch_hold *own = &m->holds[c->hold];
@@ -325,7 +339,7 @@ static void check_change(struct batches_model *m, size_t number, const struct st
 		sim_fail(m->sim, "change %zu of a batch takes effect %s", number,
 		         c->is_refused ? "after ESTALE" : "twice");
 	c->is_applied = true;
-	if (h->loss != nullptr && !may_pass_old_nodes(m, c, cmd))
+	if (h->loss != nullptr && !may_pass_old_nodes(m, c, cmd) && !outlives_unnoticed_loss(m, c))
 		sim_fail(m->sim, "%s: change %zu (%s) takes effect, although its lock is lost: %s",
 		         h->host->name, number, fs_op_name(cmd->op->kind), h->loss);
 	if (c->position != 0)
@@ -431,6 +445,8 @@ static void end_lock(struct batches_model *m, struct batch_watch *w, const struc
 	if (p->call.result != 0) {
 		if (h->state != HOLD_GRANTED)
 			h->state = HOLD_RELEASED;
+		/* As in Linux, a flock(2) lock need not survive a conversion that fails. */
+		h->may_be_lost |= h->kind == BATCH_FLOCK;
 		return;
 	}
 	if (h->state == HOLD_UPGRADING) { /* the earlier changes keep the fate of the old lock */

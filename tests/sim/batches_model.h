@@ -35,6 +35,7 @@ struct batch_hold {
 	bool is_shared;
 	const char *loss;     /* why it is certainly lost; NULL: it may be valid */
 	bool may_be_lost;     /* so ESTALE is allowed */
+	bool is_reserved;     /* the log lacks its mode, so it conflicts with any other lock */
 	bool was_refused;     /* the batch has got ESTALE */
 	bool has_old_version; /* it was taken before the nodes could enforce a break */
 	bool has_changed;     /* one of its changes has taken effect */
