@@ -389,6 +389,7 @@ void batch_begin_lock(struct batches_model *m, struct batch_watch *w, const stru
 		return;
 	}
 	h.owner = kind == BATCH_FCNTL ? process_lock_owner(p) : p->fds[p->call.fd]->id;
+	h.session = client_session(h.host->client);
 	h.has_old_version = watch_sessions_lack_fences(m->sim);
 	w->hold = add_hold(m, h);
 }
@@ -457,6 +458,8 @@ static void end_lock(struct batches_model *m, struct batch_watch *w, const struc
 	}
 	h->state = HOLD_GRANTED;
 	h->is_shared = p->call.flags == F_RDLCK;
+	/* The grant may come from the session in which the call began, and arrive only after its end. */
+	h->may_be_lost |= has_lost_with_session(m, h);
 	if (h->loss == nullptr)
 		h->session = client_session(h->host->client);
 }
