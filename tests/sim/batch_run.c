@@ -165,7 +165,8 @@ static const char *put_path(char path[PATH_NAME_BYTES], uint64_t name)
 	return path;
 }
 
-static struct syscall call_on_path(struct batch *b, enum syscall_kind kind, int flags, uint64_t name)
+static struct syscall call_on_path(struct batch *b, enum syscall_kind kind, int flags,
+                                   uint64_t name)
 {
 	return (struct syscall){kind, DATA_FD, flags, .name = put_path(b->path, name)};
 }
@@ -185,8 +186,8 @@ static enum syscall_kind lock_call_of(const struct batch *b)
 static void prepare_lock(struct batch *b, struct process *p, bool is_conversion)
 {
 	struct rng *r = &sim_of(b)->rng;
-	const bool is_shared =
-	        b->lock != BATCH_DIRECTORY && rng_permille(r, is_conversion ? 400 : b->shared_permille);
+	const bool is_shared = b->lock != BATCH_DIRECTORY &&
+	                       rng_permille(r, is_conversion ? 400 : b->shared_permille);
 	const bool may_wait = !is_conversion || b->lock == BATCH_FLOCK;
 
 	p->call = (struct syscall){lock_call_of(b), LOCK_FD, is_shared ? F_RDLCK : F_WRLCK,
@@ -205,7 +206,8 @@ static void prepare_call(struct batch *b, struct process *p, enum batch_step ste
 	case BATCH_EXIT: rfs_check(false); break;
 	case BATCH_OPEN_LOCK:
 		p->call = (struct syscall){SYSCALL_OPEN, LOCK_FD, b->lock_flags,
-		                           .name = batch_lock_paths[b->lock_file] + sizeof(BATCHES_DIR)};
+		                           .name = batch_lock_paths[b->lock_file] +
+		                                   sizeof(BATCHES_DIR)};
 		if (b->lock == BATCH_DIRECTORY)
 			p->call.name = BATCH_DATA_DIR;
 		break;
@@ -216,7 +218,8 @@ static void prepare_call(struct batch *b, struct process *p, enum batch_step ste
 		break;
 	case BATCH_WRITE_LOCK:
 	case BATCH_WRITE:
-		p->call = (struct syscall){SYSCALL_WRITE, .fd = step == BATCH_WRITE ? DATA_FD : LOCK_FD};
+		p->call = (struct syscall){SYSCALL_WRITE,
+		                           .fd = step == BATCH_WRITE ? DATA_FD : LOCK_FD};
 		batch_begin_write(m, &b->watch, p);
 		break;
 	case BATCH_UNLOCK:
@@ -275,7 +278,8 @@ static void note_success(struct batch *b, const struct process *p, enum batch_st
  * them, so that it can try each kind of change. */
 static void note_failure(struct batch *b, const struct process *p, enum batch_step step)
 {
-	const bool needs_lock = step == BATCH_OPEN_LOCK || step == BATCH_LOCK || step == BATCH_CONVERT;
+	const bool needs_lock =
+	        step == BATCH_OPEN_LOCK || step == BATCH_LOCK || step == BATCH_CONVERT;
 
 	b->has_failed = true;
 	if (needs_lock)

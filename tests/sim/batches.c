@@ -41,11 +41,13 @@ static void cut_off(struct batch *b)
 {
 	struct batch_host *h = b->ctx;
 	struct sim *s = h->host->sim;
-	const uint64_t us = min_u64(rng_between(&s->rng, 500, 2500) * h->session_ms, s->ends_us - s->now_us);
+	const uint64_t us =
+	        min_u64(rng_between(&s->rng, 500, 2500) * h->session_ms, s->ends_us - s->now_us);
 
 	sim_trace(s, "%s: is cut off for %llu ms", h->host->name, ull(us / 1000));
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		h->host->cut_until_us[TO_NODE][i] = h->host->cut_until_us[TO_HOST][i] = s->now_us + us;
+		h->host->cut_until_us[TO_NODE][i] = h->host->cut_until_us[TO_HOST][i] =
+		        s->now_us + us;
 	if (rng_permille(&s->rng, 300))
 		host_lose_replies(h->host, us);
 	if (rng_permille(&s->rng, 100))
@@ -60,8 +62,9 @@ static uint64_t disturb_holder(struct batch *b)
 	const uint64_t kind = rng_below(&s->rng, 10), two_timeouts_us = 2000ull * h->session_ms;
 
 	if (kind < 4 && b->lock != BATCH_DIRECTORY) {
-		propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK,
-		                                      .path = fs_str_of(batch_lock_paths[b->lock_file])});
+		propose_at_leaders(
+		        s, &(struct fs_op){FS_OP_LOCK_BREAK,
+		                           .path = fs_str_of(batch_lock_paths[b->lock_file])});
 		return THINK_US_MAX;
 	}
 	if (kind == 4) {
@@ -193,7 +196,8 @@ static void tend_batches(void *ctx)
 		return;
 	sim_after(s, TICK_US, tend_batches, load);
 	if (s->calm && s->plan.weights[FAULT_QUOTA] != 0)
-		propose_at_leaders(s, &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(BATCHES_DIR), 0}});
+		propose_at_leaders(
+		        s, &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(BATCHES_DIR), 0}});
 	if (!batches_model_create(s->batches->model))
 		return;
 	for (struct batch_host *h = s->batches->hosts; h < s->batches->hosts + BATCH_HOSTS; h++)

@@ -240,7 +240,8 @@ static void follow_locks(struct batches_model *m, const struct fs_op *op,
 
 static bool are_in_conflict(const struct batch_hold *a, const struct batch_hold *b)
 {
-	return a != b && a->kind == b->kind && a->file == b->file && !(a->is_shared && b->is_shared);
+	return a != b && a->kind == b->kind && a->file == b->file &&
+	       !(a->is_shared && b->is_shared);
 }
 
 /* A change under `winner` has taken effect, so no conflicting lock can be valid. This needs no list of locks. */
@@ -288,7 +289,8 @@ static size_t find_change(const struct batches_model *m, const struct fs_op *op)
 		return parse_name(m, op->create.name);
 	if (op->kind == FS_OP_RENAME && op->entry.parent == m->data_ino)
 		return parse_name(m, op->entry.new_name);
-	if ((op->kind == FS_OP_UNLINK || op->kind == FS_OP_RMDIR) && op->entry.parent == m->data_ino)
+	if ((op->kind == FS_OP_UNLINK || op->kind == FS_OP_RMDIR) &&
+	    op->entry.parent == m->data_ino)
 		return m->changes[parse_name(m, op->entry.name)].removal;
 	return 0;
 }
@@ -298,7 +300,8 @@ static bool may_pass_old_nodes(const struct batches_model *m, const struct batch
                                const struct store_cmd *cmd)
 {
 	const struct batch_hold *h = &m->holds[c->hold];
-	const bool was_broken_or_overtaken = cmd->session == h->session || !has_lost_with_session(m, h);
+	const bool was_broken_or_overtaken =
+	        cmd->session == h->session || !has_lost_with_session(m, h);
 
 	return h->has_old_version && h->kind != BATCH_DIRECTORY && !c->follows_refusal &&
 	       was_broken_or_overtaken && EXCUSED(OLD_PROTOCOL_FENCES_LATE);
@@ -317,7 +320,8 @@ static void check_append(struct batches_model *m, const struct batch_change *c, 
 	const struct batch_hold *own = &m->holds[c->hold];
 
 	if (own->may_be_lost || own->state != HOLD_GRANTED || c->is_undecided) {
-		for (struct batch_hold *h = m->holds + m->first_open; h < m->holds + m->n_holds; h++)
+		for (struct batch_hold *h = m->holds + m->first_open; h < m->holds + m->n_holds;
+		     h++)
 			h->may_miss_append = true;
 		return;
 	}
@@ -325,7 +329,8 @@ static void check_append(struct batches_model *m, const struct batch_change *c, 
 		return;
 	m->sim->totals.locked_appends++;
 	if (c->position != size)
-		sim_fail(m->sim, "%s: an append under a lock ends at %llu, but its position is %llu",
+		sim_fail(m->sim,
+		         "%s: an append under a lock ends at %llu, but its position is %llu",
 		         own->host->name, ull(size), ull(c->position));
 }
 

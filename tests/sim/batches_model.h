@@ -44,8 +44,8 @@ struct batch_hold {
 
 /* What the model knows about one running batch. All zeros at its start. */
 struct batch_watch {
-	size_t hold;   /* in batches_model.holds; 0: it has asked for no lock */
-	size_t change; /* of its running system call, in batches_model.changes; 0: none */
+	size_t hold;            /* in batches_model.holds; 0: it has asked for no lock */
+	size_t change;          /* of its running system call, in batches_model.changes; 0: none */
 	bool may_truncate_late; /* it has opened its data file with O_TRUNC under the lock */
 };
 
