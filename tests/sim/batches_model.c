@@ -122,9 +122,9 @@ static void lose_hold(struct batches_model *m, struct batch_hold *h, const char 
 	sim_trace(m->sim, "%s: lock %td is lost: %s", h->host->name, h - m->holds, cause);
 }
 
-static bool has_lost_with_session(const struct batches_model *m, const struct batch_hold *h)
+static bool has_lost_as(const struct batches_model *m, const struct batch_hold *h, uint64_t owner)
 {
-	struct fs_lock l = {m->files[h->file].ino, .session = h->session};
+	struct fs_lock l = {m->files[h->file].ino, .session = h->session, .owner = owner};
 
 	if (h->kind == BATCH_DIRECTORY)
 		l.ino = m->data_ino;
@@ -133,6 +133,11 @@ static bool has_lost_with_session(const struct batches_model *m, const struct ba
 	if (h->is_shared)
 		l.flags |= FS_F_LOCK_SHARED;
 	return watch_sessions_fate(m->sim, &l) == LOCK_IS_LOST;
+}
+
+static bool has_lost_with_session(const struct batches_model *m, const struct batch_hold *h)
+{
+	return has_lost_as(m, h, h->owner);
 }
 
 static bool is_of_same_mount(const struct batches_model *m, const struct batch_hold *h,
@@ -234,6 +239,8 @@ static void follow_locks(struct batches_model *m, const struct fs_op *op,
 		}
 		if (has_lost_with_session(m, h))
 			lose_hold(m, h, "its session has expired");
+		if (h->kind == BATCH_FCNTL) /* it may depend on a cover */
+			h->may_be_lost |= has_lost_as(m, h, 0);
 		find_rivals(m, h);
 	}
 }

@@ -391,6 +391,9 @@ static void begin_lock(struct script_watch *sw, const struct process *p)
 
 	if (p->call.flags != F_UNLCK && !sw->lock.is_held)
 		sw->lock.n_breaks = file_of_script(sw)->n_breaks;
+	/* A write that races with the unlock may count as a later one. */
+	if (p->call.flags == F_UNLCK)
+		sw->sim->files->records[sw->running_write].has_lost_lock = false;
 	sw->lock.is_held = false;
 	sw->lock.file_id = is_flock ? p->fds[p->call.fd]->id : 0;
 	sw->lock.pid = is_flock ? 0 : p->pid;
@@ -587,7 +590,8 @@ static void begin_write(struct script_watch *sw, struct syscall *call)
 	if (sw->lock.is_held && has_lost_lock_with_session(sw))
 		r.has_lost_lock = true;
 	call->size = r.size;
-	fill_record(call->bytes, add_record(sw->sim->files, r), r.size);
+	sw->running_write = add_record(sw->sim->files, r);
+	fill_record(call->bytes, sw->running_write, r.size);
 	sw->truncation.file_id = 0;
 }
 
@@ -603,6 +607,7 @@ static void end_write(struct script_watch *sw, const struct process *p)
 	struct record *r = &sw->sim->files->records[number];
 	int result = p->call.result;
 
+	sw->running_write = 0;
 	if ((result == -ETIMEDOUT || (result == -EINTR && p->signal == CALLER_KILLED)) &&
 	    EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED))
 		return;

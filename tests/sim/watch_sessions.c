@@ -27,7 +27,7 @@ struct past_session {
 	bool has_ended;         /* without an heir */
 	struct lock_set own;    /* its suspended locks */
 	struct lock_set rivals; /* those that other sessions have held during the suspension */
-	struct buf spoiled;     /* the inodes for which is_spoiled() was true when the heir came */
+	struct buf spoiled;     /* the inodes of which it loses all locks */
 	struct buf broken;      /* the inodes whose locks a break has removed from `own` */
 	UT_hash_handle hh;
 };
@@ -174,6 +174,15 @@ static bool loses_file(const struct past_session *p, uint64_t ino)
 	return false;
 }
 
+static bool loses_lock(const struct past_session *p, const struct fs_lock *l)
+{
+	for (const struct fs_lock *own = p->own.at; own < p->own.at + p->own.n; own++)
+		if (own->ino == l->ino && own->owner == l->owner &&
+		    ((own->flags ^ l->flags) & FS_F_LOCK_BYTES) == 0 && is_contested(p, own))
+			return true;
+	return false;
+}
+
 /* A session that has mapped a file keeps out all other byte-range locks. mappers.c checks that. */
 static bool has_rival_for_mapping(const struct sim *s, const struct past_session *p, uint64_t ino)
 {
@@ -188,7 +197,7 @@ enum lock_fate watch_sessions_fate(struct sim *s, const struct fs_lock *l)
 	for (const struct past_session *p = find_session(s, l->session); p != NULL;
 	     p = find_session(s, p->heir)) {
 		if (p->has_ended || has_inode(&p->broken, l->ino) || is_contested(p, l) ||
-		    loses_file(p, l->ino))
+		    (l->owner != 0 ? loses_lock(p, l) : loses_file(p, l->ino)))
 			return LOCK_IS_LOST;
 		if (p->heir == 0)
 			return LOCK_IS_SUSPENDED;
@@ -263,7 +272,7 @@ static bool is_reservation(const struct fs_lock *l)
 	return l->owner == 0 && (l->flags & FS_F_LOCK_BYTES) == 0;
 }
 
-/* See FS_F_COVER. It is not inherited, but its session loses the file if it is contested. */
+/* See FS_F_COVER. It is not inherited, but the locks under it are lost if it is contested. */
 static bool is_cover(const struct fs_lock *l)
 {
 	return l->owner == 0 && (l->flags & FS_F_LOCK_BYTES) != 0;
@@ -287,7 +296,7 @@ static void check_inherited(struct sim *s, const struct past_session *p, const s
 {
 	for (size_t i = 0; i < got->n; i++)
 		if (!has_lock(&p->own, &got->at[i]) || is_cover(&got->at[i]) ||
-		    loses_file(p, got->at[i].ino))
+		    loses_lock(p, &got->at[i]))
 			sim_fail(s,
 			         "the heir of session %llu gets a lock of inode %llu that it has "
 			         "lost",
@@ -295,7 +304,7 @@ static void check_inherited(struct sim *s, const struct past_session *p, const s
 	for (size_t i = 0; i < p->own.n; i++) {
 		const struct fs_lock *l = &p->own.at[i];
 
-		if (!has_lock(got, l) && !is_cover(l) && !loses_file(p, l->ino) &&
+		if (!has_lock(got, l) && !is_cover(l) && !loses_lock(p, l) &&
 		    !has_rival_for_mapping(s, p, l->ino))
 			sim_fail(s,
 			         "session %llu loses a lock of inode %llu that nobody has wanted",
@@ -358,6 +367,13 @@ static void note_break(struct sim *s, uint64_t ino, uint64_t n_removed)
 			add_inode(&p->broken, ino);
 }
 
+static void add_rival(const struct sim *s, struct past_session *p, const struct fs_lock *l)
+{
+	append_lock(&p->rivals, l);
+	if (watch_sessions_lack_fences(s) && loses_file(p, l->ino))
+		add_inode(&p->spoiled, l->ino);
+}
+
 static void note_rivals(struct sim *s)
 {
 	const struct fs_op op = {FS_OP_LOCK_LIST, .list.bytes_max = FS_READ_BYTES_MAX};
@@ -371,7 +387,7 @@ static void note_rivals(struct sim *s)
 			         ull(held->at[i].session));
 		for (struct past_session *p = s->sessions->by_id; p != NULL; p = p->hh.next)
 			if (awaits_heir(p) && !has_lock(&p->rivals, &held->at[i]))
-				append_lock(&p->rivals, &held->at[i]);
+				add_rival(s, p, &held->at[i]);
 	}
 }
 

@@ -1,8 +1,8 @@
 /* A model of what happens to the locks of a suspended session (docs/internals/mount-design.md). It covers all loads.
  *
  * A suspended lock is *contested* once another session holds a conflicting lock. The heir of the session must get exactly
- * the locks of the files without a contested lock, except those that an administrator has broken. Before protocol version
- * 10, a change of the file contests its locks too. */
+ * the locks whose owners have no contested lock of that file, except those that an administrator has broken. Before protocol
+ * version 10, all owners of a session share that fate, and a change of the file contests its locks too. */
 #ifndef RFS_SIM_WATCH_SESSIONS_H
 #define RFS_SIM_WATCH_SESSIONS_H
 
@@ -21,7 +21,8 @@ void watch_sessions_applied(struct sim *s, const struct store_cmd *cmd,
                             const struct fs_result *res);
 
 /* What has become of the lock `l`, which was granted in the session l->session. This also works for a lock that a mount
- * has granted itself. It ignores unlocks, and breaks while the session was open. */
+ * has granted itself. It ignores unlocks, and breaks while the session was open. Without l->owner, the loss of any
+ * lock of that session and file counts. */
 enum lock_fate watch_sessions_fate(struct sim *s, const struct fs_lock *l);
 /* Whether the cluster uses a protocol version whose changes have no fence (src/model/fence.h). */
 bool watch_sessions_lack_fences(const struct sim *s);
