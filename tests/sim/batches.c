@@ -1,6 +1,7 @@
 /* Runs the mounts of the batches, and takes their locks away. */
 #include "batches.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
@@ -37,12 +38,13 @@ static bool is_cut_off(const struct sim_host *h)
 	return h->cut_until_us[TO_NODE][0] > h->sim->now_us;
 }
 
-static void cut_off(struct batch *b)
+/* The outage lasts up to `permille` of the session timeout. */
+static void cut_off(struct batch *b, uint64_t permille)
 {
 	struct batch_host *h = b->ctx;
 	struct sim *s = h->host->sim;
-	const uint64_t us =
-	        min_u64(rng_between(&s->rng, 500, 2500) * h->session_ms, s->ends_us - s->now_us);
+	const uint64_t us = min_u64(rng_between(&s->rng, 500, permille) * h->session_ms,
+	                            s->ends_us - s->now_us);
 
 	sim_trace(s, "%s: is cut off for %llu ms", h->host->name, ull(us / 1000));
 	for (unsigned i = 0; i < s->plan.nodes; i++)
@@ -74,8 +76,16 @@ static uint64_t disturb_holder(struct batch *b)
 	if (kind == 5)
 		host_cause_fault(h->host, two_timeouts_us);
 	else
-		cut_off(b);
+		cut_off(b, 2500);
 	return rng_permille(&s->rng, 500) ? two_timeouts_us : 1000;
+}
+
+static bool has_just_got_local_lock(const struct batch *b)
+{
+	const struct process *p = batch_find_actor(b);
+
+	return p->call.kind == SYSCALL_SETLK && p->call.flags == F_RDLCK &&
+	       p->called_us == b->kernel->host->sim->now_us;
 }
 
 static uint64_t choose_pause_us(struct batch *b)
@@ -86,7 +96,11 @@ static uint64_t choose_pause_us(struct batch *b)
 
 	if (!batch_has_lock(b->model, &b->watch))
 		return rng_below(&s->rng, us_max);
-	if (!is_cut_off(host) && sim_strikes(s, &s->plan.mount_fault))
+	/* A writer can overtake a shared lock that the mount has granted itself, and has not claimed yet. */
+	if (!is_cut_off(host) && has_just_got_local_lock(b) &&
+	    sim_chance(s, 15 * s->plan.mount_fault))
+		cut_off(b, 900);
+	else if (!is_cut_off(host) && sim_strikes(s, &s->plan.mount_fault))
 		us_max = disturb_holder(b);
 	else if (b->lock == BATCH_DIRECTORY && sim_chance(s, 30))
 		us_max = LONG_THINK_US_MAX;

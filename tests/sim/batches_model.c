@@ -21,7 +21,7 @@ struct batch_change {
 	size_t removal;         /* the change that removes the name of this one */
 	uint64_t truncated_ino; /* 0: it is no truncation */
 	uint64_t position;      /* of its descriptor after an append; 0: it is no append */
-	bool follows_refusal;   /* its batch had got ESTALE before */
+	bool follows_refusal;   /* an earlier change under that lock was refused */
 	bool is_applied, is_refused, is_undecided;
 };
 
@@ -508,7 +508,7 @@ static void check_refusal(struct batches_model *m, const struct batch_watch *w,
 		         p->kernel->host->name, p->pid);
 	m->sim->totals.fenced_calls++;
 	lose_hold(m, h, "its holder has got ESTALE");
-	h->was_refused = true;
+	h->was_refused |= p->call.kind != SYSCALL_READ; /* a refused read marks no lock */
 }
 
 static bool is_conflict(const struct batch_hold *h, const struct syscall *call)

@@ -36,7 +36,7 @@ struct batch_hold {
 	const char *loss;     /* why it is certainly lost; NULL: it may be valid */
 	bool may_be_lost;     /* so ESTALE is allowed */
 	bool is_reserved;     /* the log lacks its mode, so it conflicts with any other lock */
-	bool was_refused;     /* the batch has got ESTALE */
+	bool was_refused;     /* its mount has refused a change */
 	bool has_old_version; /* it was taken before the nodes could enforce a break */
 	bool has_changed;     /* one of its changes has taken effect */
 	bool may_miss_append; /* an append without a valid lock has taken effect */
