@@ -27,7 +27,8 @@ struct batch_change {
 
 struct lock_file {
 	uint64_t ino;
-	struct buf locks; /* the result of LOCK_LIST after the latest entry */
+	uint64_t broken_us; /* when its locks were last broken */
+	struct buf locks;   /* the result of LOCK_LIST after the latest entry */
 };
 
 struct batches_model {
@@ -227,9 +228,12 @@ static void follow_locks(struct batches_model *m, const struct fs_op *op,
 		if (h->state != HOLD_RELEASED && h->kind != BATCH_DIRECTORY &&
 		    res->attr.ino == m->files[h->file].ino)
 			note_break(m, h);
-	for (struct lock_file *f = m->files; f < m->files + BATCH_LOCK_FILES; f++)
+	for (struct lock_file *f = m->files; f < m->files + BATCH_LOCK_FILES; f++) {
+		if (is_break && res->attr.ino == f->ino)
+			f->broken_us = m->sim->now_us;
 		if (f->ino != 0 && may_move_locks(op, f->ino))
 			read_locks(m, f);
+	}
 	for (struct batch_hold *h = m->holds + m->first_open; h < end; h++) {
 		if (h->state == HOLD_ASKED || h->state == HOLD_RELEASED)
 			continue;
@@ -409,6 +413,7 @@ void batch_begin_lock(struct batches_model *m, struct batch_watch *w, const stru
 void batch_begin_release(struct batches_model *m, const struct batch_watch *w)
 {
 	m->holds[w->hold].state = HOLD_RELEASED;
+	m->holds[w->hold].released_us = m->sim->now_us;
 }
 
 static struct batch_change *begin_change(struct batches_model *m, struct batch_watch *w)
@@ -503,6 +508,10 @@ static void check_refusal(struct batches_model *m, const struct batch_watch *w,
 	/* The mount may have taken the lock of a directory in a session that the model has not seen. */
 	if (h->kind == BATCH_DIRECTORY && !h->has_changed)
 		h->may_be_lost |= h->session != client_session(h->host->client);
+	/* The lock can be lost while its release is under way. */
+	if (ends_truncation && h->state == HOLD_RELEASED)
+		h->may_be_lost |=
+		        has_lost_as(m, h, 0) || m->files[h->file].broken_us >= h->released_us;
 	if (!h->may_be_lost || (h->state == HOLD_RELEASED && !ends_truncation))
 		sim_fail(m->sim, "%s: process %d gets ESTALE, but has lost no lock",
 		         p->kernel->host->name, p->pid);

@@ -32,6 +32,7 @@ struct batch_hold {
 	unsigned file; /* in batch_lock_paths */
 	enum hold_state state;
 	uint64_t owner, session;
+	uint64_t released_us; /* when its release began */
 	bool is_shared;
 	const char *loss;     /* why it is certainly lost; NULL: it may be valid */
 	bool may_be_lost;     /* so ESTALE is allowed */
