@@ -122,7 +122,8 @@ struct kernel {
 	bool drops_replies;
 	bool is_linux_6_12; /* otherwise it is 6.1 */
 	struct known_dentries dentries;
-	struct { /* the only file whose size the kernel remembers, to choose the offset of an append */
+	struct
+	{ /* the only file whose size the kernel remembers, to choose the offset of an append */
 		uint64_t ino, size;
 	} appended;
 	pid_t newest_pid;

@@ -51,7 +51,8 @@ static bool has_lost_locks(const struct rangers_model *m, const struct ranger_st
 
 static bool may_be_unfenced(const struct rangers_model *m)
 {
-	return watch_sessions_had_unfenced_break(m->sim, m->ino) && EXCUSED(OLD_PROTOCOL_FENCES_LATE);
+	return watch_sessions_had_unfenced_break(m->sim, m->ino) &&
+	       EXCUSED(OLD_PROTOCOL_FENCES_LATE);
 }
 
 /* A writer may pass the shared locks of `r` if their cache lease has ended before their host was served. */

@@ -30,7 +30,7 @@ struct script_watch {
 	/* Since the script began, its file's locks were broken. */
 	bool may_have_lost;
 	uint64_t running_write; /* the record of a write(2) that has not returned; 0: none */
-	bool has_failed; /* a call has met an outage, or lacked space */
+	bool has_failed;        /* a call has met an outage, or lacked space */
 	struct {
 		size_t first_version; /* the file's newest version when the script began to read */
 		uint8_t bytes[2 * SYSCALL_BYTES_MAX];

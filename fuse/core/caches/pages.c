@@ -158,7 +158,8 @@ static bool has_outdated_lock(const struct inode *i, uint64_t version)
 	return optimistic_has_other_version(i, version);
 }
 
-static bool are_outdated(const struct request *r, const struct pages *p, const struct fs_result *res)
+static bool are_outdated(const struct request *r, const struct pages *p,
+                         const struct fs_result *res)
 {
 	if (res->err != 0)
 		return is_unreadable(r, res->err);
