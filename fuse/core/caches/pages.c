@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <utlist.h>
-#include "../locks/held_lock.h"
+#include "../locks/fencing.h"
 #include "../locks/optimistic_locks.h"
 #include "../open_files/handle.h"
 #include "../state/last_error.h"
@@ -285,12 +285,6 @@ static void acknowledge_write_backs(struct mount *m, uint64_t now)
 	}
 }
 
-void pages_note_write_back(struct mount *m, const struct inode *i)
-{
-	if (i->pages != NULL && i->pages->is_distrusted)
-		wake_up(m);
-}
-
 /* ---- the timer ---- */
 
 void pages_check(struct mount *m)
@@ -415,12 +409,16 @@ void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t s
                      const struct fs_result *res)
 {
 	struct pages *p = find_or_add(m, i);
+	const bool was_writable = p->is_writable;
 	const struct file *f;
 
 	rfs_check(res->err == 0);
 	p->was_read = true;
 	DL_FOREACH (i->files, f)
 		p->is_writable = p->is_writable || (f->flags & O_ACCMODE) == O_RDWR;
+	if (p->is_writable && !was_writable)
+		for (const struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
+			fencing_mark_files(m, l, i);
 	if (p->is_writable)
 		clean_pages_add(&p->clean_pages, offset, size, res->data, res->data_len);
 	if (p->version == 0 || res->attr.version < p->version)
@@ -459,6 +457,12 @@ void pages_note_written(const struct mount *m, struct inode *i, const struct fs_
 	 * version, 1, so that the next poll removes the page. */
 	else if (p->version == 0 && m->pages.removing != i->ino)
 		p->version = 1;
+}
+
+void pages_note_refused(struct mount *m, struct pages *p)
+{
+	p->must_remove = true;
+	wake_up(m);
 }
 
 /* ---- locks ---- */

@@ -56,8 +56,8 @@ void pages_note_unknown(struct mount *m, struct inode *i);
 /* Call this before a change that the kernel also makes in its own pages. With `len` 0, it concerns the page that
  * `offset` divides, if any. `i` may be NULL. */
 void pages_note_edited(struct inode *i, uint64_t offset, size_t len);
-/* Call this when the kernel begins to write pages back. */
-void pages_note_write_back(struct mount *m, const struct inode *i);
+/* Call this when a write-back has failed, so that the kernel's pages differ from the file. */
+void pages_note_refused(struct mount *m, struct pages *p);
 /* Call this when the kernel has written pages back. `res` is the result of the WRITE with FS_F_MAPPED. */
 void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res);
 /* Write back and remove the pages. A request with `awaits_pages` waits for that. */

@@ -9,6 +9,7 @@
 #include "pages.h"
 #include "../state/reply.h"
 #include "../state/send_reply.h"
+#include "../requests/acknowledged.h"
 #include "../requests/request.h"
 #include "../../../src/base/log.h"
 #include "../../../src/base/mem.h"
@@ -31,7 +32,7 @@ static bool is_unchanged(const struct write_back *w, size_t group)
 	return w->groups.data[group * FS_GROUP_SIZE] == 0;
 }
 
-/* The kernel reports a failed write-back at most once, and often to a call that ignores it. It also drops the page. So
+/* The kernel reports a failed write-back at most once, and often to a call that ignores it. So
  * each open file through which the page can have been mapped keeps the error. */
 static void report_failure(fuse_req_t req, const struct request_args *a, int errnum,
                            const char *why)
@@ -59,10 +60,14 @@ static void report_failure(fuse_req_t req, const struct request_args *a, int err
 	buf_free(&text);
 }
 
+/* The kernel would give the error to the next program that reads the file. After a lost lock, that is an innocent one. */
 static void fail_write_back(fuse_req_t req, const struct request_args *a, int errnum)
 {
 	report_failure(req, a, errnum, strerror(errnum));
-	(void)send_reply_err(req, errnum);
+	if (errnum == ESTALE)
+		(void)send_reply_write(req, a->size);
+	else
+		(void)send_reply_err(req, errnum);
 }
 
 static void end_write_back(fuse_req_t req, const struct request_args *a, int errnum)
@@ -71,8 +76,10 @@ static void end_write_back(fuse_req_t req, const struct request_args *a, int err
 	struct write_back *w = a->ctx;
 
 	rfs_check(errnum != 0 || w->next == w->end);
-	if (errnum == 0)
-		clean_pages_update(&p->clean_pages, a->offset, &w->dirty);
+	/* Refused bytes stay in the kernel's page. They must not go out with the next change of that page. */
+	clean_pages_update(&p->clean_pages, a->offset, &w->dirty);
+	if (errnum != 0)
+		pages_note_refused(mount_of(req), p);
 	if (errnum != 0)
 		fail_write_back(req, a, errnum);
 	else if (w->has_conflict)
@@ -202,13 +209,15 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 {
 	struct mount *m = mount_of(req);
 	const bool has_begun = m->resumed != NULL && m->resumed->op_kind != FS_OP_NONE;
+	struct pages *p = whole->file->inode->pages;
 	struct request_args a = *whole;
 	struct write_back *w;
+	bool may_overlap;
 
 	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
 	a.handles_errors = true;
 	a.is_acknowledged = m->resumed != NULL && m->resumed->is_acknowledged;
-	if (a.file->inode->pages == NULL) {
+	if (p == NULL) {
 		a.done = whole_done;
 		request_start(m, req, &a);
 		return;
@@ -217,8 +226,13 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 	buf_put(&w->dirty, a.op.write.data, a.op.write.data_len);
 	w->write = a.op;
 	w->write.flags |= FS_F_MAPPED;
-	pages_note_write_back(m, a.file->inode);
-	if (m->pages.n_acknowledged == 0 || has_begun || m->closing) {
+	if (m->pages.n_acknowledged == 0)
+		p->acknowledged_end = 0;
+	/* The kernel removes pages in ascending order, so thousands of them need no search. */
+	may_overlap = a.offset < p->acknowledged_end;
+	if (a.is_acknowledged || p->is_distrusted)
+		acknowledged_add_new(m, &a);
+	if (!may_overlap || has_begun || m->closing) {
 		start_writing(req, a);
 		return;
 	}

@@ -79,12 +79,21 @@ bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid
 
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f)
 {
-	if (f == l->file || descends_from(m, f->pid, l->pid) || fencing_covers_thread(m, l, f->pid))
+	if (f == l->file || f->fenced_by == l || descends_from(m, f->pid, l->pid) ||
+	    fencing_covers_thread(m, l, f->pid))
 		return true;
 	/* No process has a descriptor of a released file. */
 	if (!l->bytes && l->file->is_released && descends_from(m, f->pid, l->file->pid))
 		return true;
 	return file_is_held_by(m, f, l->pid) == PROCESS_YES;
+}
+
+void fencing_mark_files(const struct mount *m, const struct held_lock *l, const struct inode *i)
+{
+	for (struct file *f = i->files; f != NULL; f = f->next)
+		if (f->fenced_by == NULL && (f->flags & O_ACCMODE) == O_RDWR &&
+		    fencing_covers_file(m, l, f))
+			f->fenced_by = l;
 }
 
 /* ---- who is fenced ---- */

@@ -42,8 +42,12 @@ struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool byt
 
 void held_lock_remove(struct mount *m, struct held_lock *l)
 {
-	if (l->lost)
+	if (l->lost) {
 		DL_DELETE2(m->lost_locks, l, lost_prev, lost_next);
+		for (struct file *f = m->by_handle; f != NULL; f = f->hh.next)
+			if (f->fenced_by == l)
+				f->fenced_by = NULL;
+	}
 	DL_DELETE(l->file->inode->locks, l);
 	buf_free(&l->ranges);
 	free(l);
@@ -232,6 +236,9 @@ void held_lock_lose(struct mount *m, struct held_lock *l)
 	}
 	lost_locks_report(m, l);
 	held_lock_restore_loss(m, l);
+	for (const struct pages *mapped = m->pages.all; mapped != NULL; mapped = mapped->next)
+		if (mapped->is_writable)
+			fencing_mark_files(m, l, mapped->inode);
 	if (p != NULL && p->version != 0) {
 		p->must_remove = true;
 		mount_set_timer(m, MOUNT_TIMER_PAGES, 0);

@@ -53,6 +53,7 @@ struct file {
 	int deferred_errno;  /* of a change that no call could report: fsync(2) and close(2) fail with it */
 	/* How its writes without O_APPEND have extended the file; see is_append(). */
 	enum { EXTENDS_UNKNOWN, EXTENDS_AT_OFFSETS, EXTENDS_BY_APPENDING } extends;
+	const struct held_lock *fenced_by; /* see fencing_mark_files(); NULL: none */
 	struct truncation truncation;
 	struct reading reading;
 	struct read_ahead read_ahead;

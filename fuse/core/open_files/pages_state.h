@@ -21,6 +21,7 @@ struct pages {
 	bool is_awaited;     /* a lock or an unlock waits for their removal */
 	bool is_too_large;   /* the kernel's size of the file is; only a stat(2) corrects that */
 	uint64_t revoked_ms; /* When the leader last revoked the cache lease for this inode. */
+	uint64_t acknowledged_end; /* no acknowledged write-back reaches beyond this offset */
 	uint64_t check_at_ms, check_every_ms;
 	uint64_t checked_size; /* the file's size at the last check */
 	struct clean_pages clean_pages;

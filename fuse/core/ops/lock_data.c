@@ -57,7 +57,11 @@ static bool is_open_for_appending(const struct inode *i)
 /* The program has the lock, so it must learn that even if a signal or a timeout ends this step. */
 static void update_done(struct request *r, const struct fs_result *res)
 {
-	if (res->err == 0)
+	/* The kernel may have ignored the reply that has set kernel_size. */
+	if (res->err == 0 && r->args.size > 0 && r->args.size == r->inode->kernel_size &&
+	    is_open_for_appending(r->inode))
+		r->mount->shell->kernel.grow_file(r->mount, r->inode->ino, r->args.size);
+	else if (res->err == 0)
 		pages_tell_size(r->mount, r->inode, r->args.size);
 	request_reply_code(r, 0);
 }

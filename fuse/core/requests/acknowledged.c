@@ -1,12 +1,29 @@
 /* Keeps the order of requests after the mount has replied to a write-back early. */
 #include "acknowledged.h"
 
+#include "../open_files/handle.h"
+#include "../open_files/pages_state.h"
+#include "../../../src/base/minmax.h"
+
+static void acknowledge(struct mount *m, uint64_t unique, struct request_args *a)
+{
+	struct pages *p = a->file->inode->pages;
+
+	a->is_acknowledged = true;
+	p->acknowledged_end = max_u64(p->acknowledged_end, a->offset + a->size);
+	m->shell->kernel.acknowledge_write(m, unique, a->size);
+}
+
 void acknowledged_add(struct request *r)
 {
 	rfs_check(r->args.kind == REQUEST_WRITE_BACK && !r->args.is_acknowledged);
-	r->args.is_acknowledged = true;
 	r->mount->pages.n_acknowledged++;
-	r->mount->shell->kernel.acknowledge_write(r->mount, r->unique, r->args.size);
+	acknowledge(r->mount, r->unique, &r->args);
+}
+
+void acknowledged_add_new(struct mount *m, struct request_args *a)
+{
+	acknowledge(m, m->messages.current, a);
 }
 
 /* Write-backs of different pages need no order. */
@@ -26,6 +43,8 @@ bool acknowledged_holds_back(const struct request *r)
 	if (r->args.awaits_pages)
 		return r->mount->pages.n_awaited > 0 || r->mount->pages.n_acknowledged > 0;
 	if (r->own || r->mount->pages.n_acknowledged == 0)
+		return false;
+	if (r->args.kind == REQUEST_WRITE_BACK && !request_is_barrier(r)) /* it has had its turn */
 		return false;
 	for (const struct request *other = r->mount->requests; other != NULL; other = other->next)
 		if (other->args.is_acknowledged && other->unique < r->unique &&

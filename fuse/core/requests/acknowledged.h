@@ -13,6 +13,9 @@
 
 /* Reply to the write-back `r`, which continues. The kernel ignores its final reply. */
 void acknowledged_add(struct request *r);
+/* The same for the write-back that the kernel has just sent, before its request starts. After a handover, it does
+ * no harm that the kernel has this reply already. */
+void acknowledged_add_new(struct mount *m, struct request_args *a);
 /* Whether `r` must wait in mount.pages.waiters. */
 bool acknowledged_holds_back(const struct request *r);
 /* Whether the inode has such a write-back. */

@@ -103,6 +103,15 @@ static bool end_if_outage_requires(struct request *r)
 	return true;
 }
 
+/* No program waits for an acknowledged write-back, and there can be thousands. */
+static uint64_t check_period_ms(const struct request *r)
+{
+	if (r->args.is_acknowledged)
+		return OUTAGE_MS_MIN;
+	return r->interrupted || progress_has_no_signals(r) ? CHECK_SIGNALS_EVERY_MS
+	                                                    : PROGRESS_CHECK_EVERY_MS;
+}
+
 /* Returns true if the request has ended. */
 static bool check_request(struct request *r, uint64_t now)
 {
@@ -122,9 +131,7 @@ static bool check_request(struct request *r, uint64_t now)
 	} else if (!request_is_stale(r) && outage_is_refusal(r->mount)) {
 		give_up(r, -EACCES);
 	} else if (!(r->interrupted && end_if_interrupted(r)) && !end_if_outage_requires(r)) {
-		p->check_at_ms = now + (r->interrupted || progress_has_no_signals(r)
-		                                ? CHECK_SIGNALS_EVERY_MS
-		                                : PROGRESS_CHECK_EVERY_MS);
+		p->check_at_ms = now + check_period_ms(r);
 		return false;
 	}
 	return true;

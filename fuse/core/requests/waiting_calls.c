@@ -24,6 +24,13 @@ static bool has_lost_its_caller(const struct request *r)
 	       !r->mount->shell->processes->get_ids(r->mount, r->caller, &process, &parent);
 }
 
+/* The acknowledged write-backs of a file count as one call. */
+static bool is_followed_by_more_pages(const struct request *r)
+{
+	return r->args.is_acknowledged && r->next != NULL && r->next->args.is_acknowledged &&
+	       r->next->inode == r->inode;
+}
+
 /* A call may also wait for a lock that another host holds. */
 static bool is_waiting_call(const struct request *r)
 {
@@ -31,7 +38,8 @@ static bool is_waiting_call(const struct request *r)
 	        progress_is_blocking_lock(r) || r->waits_for == WAIT_DIRECTORY_LOCK;
 
 	return !r->own && outage_has_delayed(r) &&
-	       (!may_wait_for_holder || outage_lasts(r->mount)) && !has_lost_its_caller(r);
+	       (!may_wait_for_holder || outage_lasts(r->mount)) && !has_lost_its_caller(r) &&
+	       !is_followed_by_more_pages(r);
 }
 
 static const char *verb_of(const struct request *r)

@@ -64,6 +64,20 @@ def exit_with_changed_page(site, kind):
         equal(beginning(mount / data), b"old", f"the file {mount.name} after the exit of a holder of {kind}")
 
 
+def leave_changed_page_to_another_program(site):
+    locked, data = create(site, "leftover-lock"), create(site, "leftover.map")
+    with Holder(site.here / data, how=None) as other:
+        shared = other(map_shared, other.fd)
+        with Holder(site.here / locked) as app:
+            address = app(map_shared, app(os.open, site.here / data, os.O_RDWR))
+            yield locked
+            app(store, address, b"own")
+        equal(beginning(site.here / data), b"old", "the first read after the holder has gone")
+        wait_for(lambda: other(store, shared + 8, b"two") or other(msync, shared) and (site.there / data).read_bytes()[8:11] == b"two",
+                 10, "the other program's change to arrive")
+        equal(beginning(site.there / data), b"old", "the bytes that the holder has changed in that page")
+
+
 def write_as_another_program(site):
     locked, data = create(site, "bystander-lock"), create(site, "bystander.map")
     with Holder(site.here / locked) as holder, Holder(site.here / data, how=None) as app:
@@ -112,6 +126,7 @@ def scenarios(site):
     yield from ((case[0], read_locked_file(site, *case)) for case in product(kinds, READS, ("locked", "new")))
     yield from ((kind, exit_with_changed_page(site, kind)) for kind in kinds)
     yield "flock", write_as_another_program(site)
+    yield "flock", leave_changed_page_to_another_program(site)
 
 
 def write_as_next_holder(site, kind, name):

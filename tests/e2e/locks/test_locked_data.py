@@ -58,12 +58,12 @@ def test_the_position_after_an_append_follows_the_size_on_the_other_host(shared)
                 equal((b / kind).read_bytes()[size:], b"record", "the end of the file")
 
 
-def check_requests(env, mount, transaction, budget):
+def check_requests(env, mount, transaction, budget, ignored=()):
     """The cache lease can lapse on a busy machine, so the best attempt counts."""
     def is_within_budget():
         requests = Counter(mount).during(lambda: [transaction() for _ in range(100)])
         env.note(f"100 transactions: {requests}")
-        return sum(requests.values()) <= budget
+        return sum(n for kind, n in requests.items() if kind not in ignored) <= budget
     wait_for(is_within_budget, 20, f"100 transactions with at most {budget} requests")
 
 
@@ -91,5 +91,5 @@ def test_lmdb_pays_no_write_back(env):
     with env.cluster(1) as cluster:
         mount = cluster.mount()
         with lmdb.open(str(mount / "db")) as db:
-            check_requests(env, mount, put, 360)
+            check_requests(env, mount, put, 250, ignored=["getattr"])  # the mount polls a changed mapping by the clock
             check_requests(env, mount, get, 0)
