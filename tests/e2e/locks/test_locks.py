@@ -565,6 +565,7 @@ def test_a_mount_whose_session_ended_while_it_was_frozen_cannot_write_under_its_
             one.begin("write", "frozen")
             equal(two.answer(slow(15)), None, "the lock of a frozen mount, once its session has ended")
             equal(two("write", "two's"), 5, "a write under the new lock")
+            equal(two("range", "W", 100, 10), None, "the range of the frozen mount")
         finally:
             a.proc.signal(signal.SIGCONT)
         equal(one.answer(slow(15)), "ESTALE", "the write that was under way when the mount froze")

@@ -284,7 +284,8 @@ def test_when_raftfs_dies_all_waiting_calls_end_and_a_new_raftfs_can_mount(env):
         a.proc.wait(5, "SIGKILL")
         others = {"mapped read": signal.SIGBUS, "msync": errno.EIO << 8, "exit that truncates": 0, SLEEPER: signal.SIGKILL}
         for name, status in ends.items():
-            check(status in (errno.ENOTCONN << 8, errno.ECONNABORTED << 8) or status == others.get(name),
+            has_faulted = name == "msync" and status == signal.SIGBUS  # its page was gone, so the store itself waited
+            check(status in (errno.ENOTCONN << 8, errno.ECONNABORTED << 8) or status == others.get(name) or has_faulted,
                   f"{name} ended with status {status}")
         equal(errno_of(os.stat, a.path), "ENOTCONN", "stat of the dead mount")
         cluster.start()
