@@ -9,7 +9,7 @@ enum { LOCK_FD, DATA_FD };
 
 constexpr unsigned TASKS_MAX = 6;
 
-/* What a batch does with its other files. A task closes what it opens. */
+/* What a batch does with its other files. Each task closes its files. */
 static const enum batch_step tasks[][5] = {
         {BATCH_CREATE, BATCH_WRITE, BATCH_CLOSE},
         {BATCH_CREATE, BATCH_CLOSE, BATCH_RENAME},

@@ -6,7 +6,7 @@
 
 #define BATCH_STEPS_MAX 48u
 
-/* A step is skipped if it lacks what it needs, such as an open file. */
+/* A step is skipped if its precondition, such as an open file, is missing. */
 enum batch_step : uint8_t {
 	BATCH_END,
 	BATCH_OPEN_LOCK,

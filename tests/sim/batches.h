@@ -5,7 +5,7 @@
  *
  *   batches.c        runs the mounts, and injects their faults
  *   batch_run.h      chooses and executes the system calls of one batch
- *   batches_model.h  checks that a lost lock fences its holder, and nobody else */
+ *   batches_model.h  checks that a lost lock fences its holder, and no other program */
 #ifndef RFS_SIM_BATCHES_H
 #define RFS_SIM_BATCHES_H
 

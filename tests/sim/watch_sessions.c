@@ -148,7 +148,7 @@ bool watch_sessions_had_unfenced_break(const struct sim *s, uint64_t ino)
 	return has_inode(&s->sessions->unfenced, ino);
 }
 
-/* Whether an heir cannot get the locks of this file, whoever has wanted them. */
+/* Whether an heir cannot get the locks of this file, even if no other session has asked for them. */
 static bool is_spoiled(struct sim *s, uint64_t ino, raft_index since)
 {
 	struct fs_result res;

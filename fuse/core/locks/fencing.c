@@ -8,7 +8,7 @@
 #define ANCESTORS_MAX 64u
 #define INIT_PID 1 /* it is the ancestor of every process, so descending from it means nothing */
 
-/* ---- who holds a lock ---- */
+/* ---- the holders of a lock ---- */
 
 static bool descends_from(const struct mount *m, pid_t tid, pid_t ancestor)
 {
@@ -96,7 +96,7 @@ void fencing_mark_files(const struct mount *m, const struct held_lock *l, const 
 			f->fenced_by = l;
 }
 
-/* ---- who is fenced ---- */
+/* ---- fenced requests ---- */
 
 bool fencing_stops_thread(const struct mount *m, pid_t tid)
 {

@@ -1,7 +1,7 @@
 /* A lost lock *fences* its holder: until it releases that lock, it can change nothing in the mount, and cannot read the
  * locked file. Such calls fail with ESTALE.
  *
- * The mount decides who is fenced, but the nodes decide when: they refuse each change that a mount has sent before it
+ * The mount decides which programs are fenced. The nodes refuse each change that a mount has sent before it
  * knew of a loss (model/fence.h). So the mount asks /proc only while it has a lost lock.
  *
  * An fcntl(2) lock is held by the process that took it. A flock(2) lock is held by each process that has its open file.
@@ -16,7 +16,7 @@
 /* Whether thread `tid` is fenced. */
 bool fencing_stops_thread(const struct mount *m, pid_t tid);
 /* Whether the change `r` must fail. The kernel names no process for a write-back or a delayed truncation, so these are
- * judged by who opened the file. */
+ * judged by the process that opened the file. */
 bool fencing_stops_change(const struct request *r);
 /* Whether the caller of `r` has lost a lock of r->inode. */
 bool fencing_stops_read(const struct request *r);

@@ -7,7 +7,7 @@
 #include "lock.h"
 #include "session.h"
 
-/* A new break replaces an older one of the same file. If there is no room, the oldest one that stays stands for all
+/* A new break replaces an older one of the same file. If there is no room, the oldest remaining break applies to all
  * files. So a mount that has missed that many breaks treats all its older locks as lost. */
 static void add_break(struct record_session *r, struct fence_mark added)
 {
