@@ -9,6 +9,7 @@ from caches import wait_cached
 from callers import all_wait, results_of
 from harness import LIBC, check, equal, limit, wait_for
 from outage_site import OutageSite, append, checked, read_text, wait_waiting, waiting_seconds, write_once
+from saved_copies import status
 from terminals import Terminal
 
 
@@ -43,6 +44,8 @@ def begin_signalled_calls(site, numbers, is_handled):
         if app.kind == "sent":
             app.begin(write_once, app.fd, b"+new")
     wait_waiting(site.here)
+    # Until then, the mount sends changes to its silent leader, and they arrive when the network is back.
+    wait_for(lambda: status(site.here)["connected"] == "no", 15, "the mount to give up its connection", every=0.05)
     for name, app in apps.items():
         calls = {"unsent": (write_once, app.fd, b"+new"), "read": (read_once, app.fd), "open": (open_once, site.here / name)}
         if app.kind in calls:

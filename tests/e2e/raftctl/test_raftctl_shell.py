@@ -256,6 +256,7 @@ def test_on_a_terminal_the_shell_has_a_prompt_completion_history_and_ctrl_c(env,
     t.expect("raftctl> ")
     t.type(f"delete --rec\t{d}/none\n")
     t.expect(f"{d}/none: no such key")
+    t.expect("raftctl> ")
     t.type("get nothing\x03") # Ctrl-C discards the line
     t.expect("\\^C")
     t.expect("raftctl> ")
@@ -268,6 +269,7 @@ def test_on_a_terminal_the_shell_has_a_prompt_completion_history_and_ctrl_c(env,
     t.expect(f"raftctl {c.address(3)}> ")
     t.type(f"set {d}/ünï 'ça va'\nget {d}/ünï\n")
     t.expect("\nça va\r\n")
+    t.expect("> ")  # while a command runs, the terminal turns Ctrl-D into a zero byte
     t.type("\x04")
     equal(t.end(), 0, "exit code after Ctrl-D")
     history = env.dir / ".raftctl_history"
