@@ -163,19 +163,40 @@ static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *par
 	return true;
 }
 
-static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t other)
-{
-	pid_t ancestor = other, process, parent;
+/* The ids that an orphan keeps, although it gets a new parent. */
+struct lineage {
+	pid_t process, parent, group, session;
+};
 
-	if (tid <= 0)
-		return PROCESS_UNKNOWN;
-	(void)get_ids(m, other, &ancestor, &parent);
-	for (unsigned i = 0; i < ANCESTORS_MAX && get_ids(m, tid, &process, &parent); i++) {
-		if (process == ancestor)
+static bool read_lineage(pid_t tid, struct lineage *l)
+{
+	char text[4096];
+
+	if (tid <= 0 || !proc_read_file(tid, "status", text, sizeof(text)))
+		return false;
+	*l = (struct lineage){.process = (pid_t)proc_number(text, "\nTgid:", 10),
+	                      .parent = (pid_t)proc_number(text, "\nPPid:", 10),
+	                      .group = (pid_t)proc_number(text, "\nNSpgid:", 10),
+	                      .session = (pid_t)proc_number(text, "\nNSsid:", 10)};
+	return true;
+}
+
+/* All processes of a session descend from its leader. So do those of a process group, except that a shell puts the
+ * further commands of a pipeline into the group of the first. */
+static enum process_answer descends_from(const struct mount *, pid_t tid, pid_t other)
+{
+	struct lineage ancestor = {.process = other}, at;
+	const bool is_alive = read_lineage(other, &ancestor);
+	bool is_in_its_group = false;
+
+	for (unsigned i = 0; i < ANCESTORS_MAX && read_lineage(tid, &at); i++) {
+		if (at.process == ancestor.process || (is_alive && at.session == ancestor.process))
 			return PROCESS_YES;
-		if (parent == 0)
-			return PROCESS_NO;
-		tid = parent;
+		if (is_alive && at.group == ancestor.process)
+			is_in_its_group = at.parent != ancestor.parent;
+		if (at.parent == 0)
+			return is_in_its_group ? PROCESS_YES : PROCESS_NO;
+		tid = at.parent;
 	}
 	return PROCESS_UNKNOWN;
 }

@@ -54,10 +54,16 @@ static bool has_open_file(const struct mount *m, const struct held_lock *l, pid_
 	return answer == PROCESS_YES;
 }
 
+static bool descends_from_holder(const struct mount *m, const struct held_lock *l, pid_t tid,
+                                 pid_t candidate)
+{
+	return descends_from(m, tid, candidate) && has_open_file(m, l, candidate);
+}
+
 /* An fcntl(2) lock outlives its process only if it belongs to the open file (F_OFD_SETLK). */
 bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid_t tid)
 {
-	pid_t process, parent;
+	pid_t next = tid, process, parent;
 
 	if (!is_visible(m, tid))
 		return has_hidden_holder(m, l);
@@ -67,14 +73,16 @@ bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid
 	    !m->shell->processes->is_exiting(m, l->pid))
 		return false;
 	for (unsigned n = 0;
-	     n < ANCESTORS_MAX && m->shell->processes->get_ids(m, tid, &process, &parent); n++) {
+	     n < ANCESTORS_MAX && m->shell->processes->get_ids(m, next, &process, &parent); n++) {
 		if (has_open_file(m, l, process))
 			return true;
 		if (parent == INIT_PID)
 			break;
-		tid = parent;
+		next = parent;
 	}
-	return false;
+	/* An orphan has lost the path to its ancestors. */
+	return descends_from_holder(m, l, tid, l->pid) ||
+	       descends_from_holder(m, l, tid, l->file->pid);
 }
 
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f)

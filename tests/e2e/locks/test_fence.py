@@ -130,6 +130,31 @@ def test_the_relatives_of_a_holder_are_fenced(shared):
     equal(describe(b), before, "the files")
 
 
+def continue_in_orphaned_grandchild(fd):
+    """As a background job of a command that has ended. It does not have the locked file. The holder waits until it exits."""
+    alive, kept_by_orphan = os.pipe()
+    if os.fork():
+        os.close(kept_by_orphan)
+        os.read(alive, 1)
+        os._exit(0)
+    os.close(fd)
+    continue_in_orphan()
+
+
+def test_an_orphan_without_the_file_is_fenced_in_the_session_or_the_group_of_the_holder(shared):
+    a, b = fresh_lock(shared)
+    for kind, lead in product(LOCK_CALLS, (os.setsid, os.setpgrp)):
+        with Holder(a / "lock", kind) as app, Holder(a / "lock", how=None) as next_in_pipeline:
+            app(lead)
+            if lead == os.setpgrp:
+                os.setpgid(next_in_pipeline.pid, app.pid)
+            app(continue_in_orphaned_grandchild, app.fd)
+            break_lock(shared, a)
+            equal(app(append, a / "data", "orphan"), "ESTALE", f"the orphan, with {kind} and {lead.__name__}")
+            equal(next_in_pipeline(append, a / "data", "."), None, f"another program, with {kind} and {lead.__name__}")
+    equal((b / "data").read_text(), "......", "the file")
+
+
 def test_converting_or_retaking_a_lost_lock_does_not_lift_the_fence(shared):
     a, b = fresh_lock(shared)
     for kind, first, second, mount_knows in product(LOCK_CALLS, MODES, MODES, (False, True)):
