@@ -5,6 +5,7 @@
 #include "../../cluster/cluster.h"
 #include "../../cluster/lock_list.h"
 #include "../../cluster/own_rights.h"
+#include "../core/confirm.h"
 #include "../core/failed.h"
 #include "../core/output.h"
 #include "calls/session_timeout.h"
@@ -113,6 +114,21 @@ static int list_locks(struct ctl *ctl)
 
 /* ---- break ---- */
 
+/* The client learns the protocol version from its first reply. */
+static int confirm_unfenced_break(struct ctl *ctl, const char *key)
+{
+	const int rc = cluster_ask(ctl->cluster, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
+
+	if (rc != 0)
+		return ctl_failed(ctl, key, rc, false);
+	if (client_protocol_version(ctl->cluster->client) >= FS_VERSION_2_0)
+		return CTL_DONE;
+	return ctl_confirm(ctl,
+	                   "%s: until the upgrade is finished, the nodes cannot stop the holder "
+	                   "from changing files after the break. Stop that program first",
+	                   key);
+}
+
 static int break_locks(struct ctl *ctl)
 {
 	const char *key = ctl->args.operands[1];
@@ -120,7 +136,8 @@ static int break_locks(struct ctl *ctl)
 	struct fs_result result;
 	int rc = ctl_take_key(ctl, &key, CTL_KEY_EXISTING);
 
-	if (rc != 0 || (rc = ctl_check_key(ctl, key)) != 0)
+	if (rc != 0 || (rc = ctl_check_key(ctl, key)) != 0 ||
+	    (rc = confirm_unfenced_break(ctl, key)) != 0)
 		return rc;
 	op.path = fs_str_of(key);
 	rc = cluster_ask(ctl->cluster, &op, &result);
@@ -147,6 +164,7 @@ static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_NO_WAIT, "run: fail immediately if the lock is not free"),
         OPTION_TIME(OPT_WAIT, "SECONDS", 0, 365 * OPTION_DAY_MS, "run: give up after this time: 30, 5m (default: never)"),
         OPTION_TIME(OPT_SESSION_TIMEOUT, "SECONDS", 1000, SESSION_TIMEOUT_MS_MAX, "run: how long the lock stays if this host dies: 30, 5m"),
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -206,7 +224,8 @@ static const char details[] =
         "\n"
         "break removes all locks of KEY. The next waiting program gets the lock. A program\n"
         "that had locked it in a mount, and its children, can change nothing in that mount\n"
-        "until it unlocks: they get the error ESTALE.\n"
+        "until it unlocks: they get the error ESTALE. That needs protocol version 10, so\n"
+        "break asks for confirmation while the cluster uses version 9.\n"
         "\n"
         "Exit codes: 0 done; 1 no such key, or not locked; 2 wrong usage; 3 no response from a\n"
         "majority in time; 4 permission denied. run returns the code of COMMAND, or 128 plus\n"

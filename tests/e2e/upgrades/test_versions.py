@@ -3,6 +3,7 @@ version NEXT, which adds only a flag that does nothing. A pin at the protocol ve
 behave like a program of that release."""
 
 import errno
+import fcntl
 import json
 import os
 
@@ -188,3 +189,14 @@ def test_backups_of_a_newer_cluster_are_kept_with_a_warning(env):
         said = host.ctl("backups", "now")
         check(warning in said and "and verified" not in said, f"the daily backup printed: {said}")
         check(list(host.data.glob("backups/*.backup")), "the daily backup was not kept")
+
+
+def test_lock_break_needs_confirmation_while_the_nodes_cannot_fence_the_holder(env):
+    with env.cluster(1, start=False) as cluster:
+        start_held(cluster, 1, hold(cluster))
+        cluster.wait_ready()
+        with open(cluster.mount("a") / "lock", "w") as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
+            refused = cluster.ctl("lock", "break", "lock", code=1)
+            check("Stop that program first" in text_of(refused), f"the refusal: {text_of(refused)}")
+            equal(cluster.ctl("lock", "break", "lock", "--yes").stdout, b"1 locks removed\n", "the output with --yes")
