@@ -107,7 +107,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A program has lost a lock, and still has the file open. Its writes to that file fail.
+          summary: A program has lost a lock, and still has the file open. All its changes in that mount fail.
           description: >-
             `raftctl status` names the host, the program and the file. Restart the program.
 
