@@ -6,6 +6,7 @@
 #include "caches/going_back.h"
 #include "handover/messages.h"
 #include "locks/lock_probes.h"
+#include "locks/truncation_order.h"
 #include "ops/directory_mirrors.h"
 #include "ops/ops.h"
 #include "caches/pages.h"
@@ -99,6 +100,7 @@ void mount_begin(struct mount *m)
 	mount_set_timer(m, MOUNT_TIMER_LOCKS, 0);
 	writing_start(m);
 	pages_start(m);
+	truncation_order_watch(m);
 	directory_mirrors_start(m);
 }
 
@@ -116,6 +118,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 	case MOUNT_TIMER_WRITING: writing_report(m); break;
 	case MOUNT_TIMER_LOCKS: lock_probes_on_timer(m); break;
 	case MOUNT_TIMER_DIRECTORIES: directory_mirrors_on_timer(m); break;
+	case MOUNT_TIMER_TRUNCATIONS: requests_send_due_truncations(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}
 }

@@ -23,8 +23,9 @@ enum mount_timer {
 	MOUNT_TIMER_WRITING,      /* reports which files are open for writing */
 	MOUNT_TIMER_LOCKS,        /* finds and reports lost locks */
 	MOUNT_TIMER_DIRECTORIES,  /* takes and releases the cluster's locks of directories */
+	MOUNT_TIMER_TRUNCATIONS,  /* sends the truncations that no write has taken along */
 };
-#define MOUNT_TIMERS 7u
+#define MOUNT_TIMERS 8u
 
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
@@ -81,13 +82,9 @@ struct flock_search {
 /* Questions about the processes that use the mount. A thread's id is 0 if it belongs to another PID
  * namespace. */
 struct mount_processes {
-	/* Whether thread `tid` has the inode open with the same access mode and O_APPEND bit as in `flags`. Checks at
-	 * most *budget descriptors, and subtracts the number checked from *budget. */
+	/* Whether thread `tid` has the inode open with the same access mode and O_APPEND bit as in `flags`. */
 	enum process_answer (*has_descriptor)(const struct mount *m, pid_t tid, uint64_t ino,
-	                                      int flags, unsigned *budget);
-	/* Returns the number of distinct open files (open file descriptions) through which thread `tid` has the inode
-	 * open with these flags, or 0 if that is unknown. This pointer may be NULL. */
-	unsigned (*count_open_files)(const struct mount *m, pid_t tid, uint64_t ino, int flags);
+	                                      int flags);
 	/* Whether thread `tid` has a descriptor of the inode with an exclusive flock(2) lock that only the kernel knows.
 	 * This pointer may be NULL. */
 	enum flock_answer (*find_flock)(const struct mount *m, pid_t tid, uint64_t ino,

@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
-#include <linux/kcmp.h>
 #include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
@@ -27,7 +26,8 @@
 #include "../../src/base/log.h"
 #include "../../src/client/uv/local_source.h"
 
-#define ANCESTORS_MAX 64u
+#define ANCESTORS_MAX   64u
+#define DESCRIPTORS_MAX 4096u /* in one search */
 /* A thread that has used this much CPU time since a reply has certainly processed it. Processing needs about a
  * thousandth of this time. */
 #define HANDLING_CPU_NS 5000000u
@@ -83,9 +83,9 @@ static enum process_answer matches(const struct mount *m, pid_t tid, const char 
 	               : PROCESS_NO;
 }
 
-static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
-                                          unsigned *budget)
+static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags)
 {
+	unsigned budget = DESCRIPTORS_MAX;
 	enum process_answer answer = PROCESS_NO;
 	const struct dirent *entry;
 	const int fd = linux_mount_of(m)->mount_id >= 0 ? proc_open(tid, "fdinfo") : -1;
@@ -103,50 +103,15 @@ static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint
 	if (dir == NULL)
 		return proc_has_ended(tid) ? PROCESS_NO : PROCESS_UNKNOWN;
 	while (answer == PROCESS_NO && (entry = readdir(dir)) != NULL) {
-		if (*budget == 0) {
+		if (budget == 0) {
 			answer = PROCESS_UNKNOWN;
 		} else if (isdigit((unsigned char)entry->d_name[0])) {
 			answer = matches(m, tid, entry->d_name, ino, flags);
-			--*budget;
+			budget--;
 		}
 	}
 	(void)closedir(dir);
 	return answer;
-}
-
-/* Whether descriptor `fd` of thread `tid` refers to the same open file as one of the descriptors in `known`, as after
- * dup(2). Returns false if kcmp(2) is not available. */
-static bool is_duplicate(pid_t tid, long fd, const long *known, unsigned n)
-{
-	for (unsigned k = 0; k < n; k++)
-		if (syscall(SYS_kcmp, tid, tid, KCMP_FILE, fd, known[k]) == 0)
-			return true;
-	return false;
-}
-
-static unsigned count_open_files(const struct mount *m, pid_t tid, uint64_t ino, int flags)
-{
-	enum { FILES_MAX = 16, DESCRIPTORS_MAX = 4096 };
-	const int fd = linux_mount_of(m)->mount_id >= 0 ? proc_open(tid, "fdinfo") : -1;
-	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
-	unsigned n = 0, budget = DESCRIPTORS_MAX;
-	const struct dirent *entry;
-	long found[FILES_MAX];
-
-	if (dir == NULL && fd >= 0)
-		(void)close(fd);
-	if (dir == NULL)
-		return 0;
-	while ((entry = readdir(dir)) != NULL && n < FILES_MAX && budget-- > 0) {
-		found[n] = strtol(entry->d_name, NULL, 10);
-		if (isdigit((unsigned char)entry->d_name[0]) &&
-		    matches(m, tid, entry->d_name, ino, flags) == PROCESS_YES &&
-		    !is_duplicate(tid, found[n], found, n))
-			n++;
-	}
-	n = entry == NULL ? n : 0;
-	(void)closedir(dir);
-	return n;
 }
 
 /* ---- parents and descendants ---- */
@@ -220,8 +185,7 @@ static int open_newest(void)
 }
 
 /* Returns the id of the newest thread, or 0 if it is unknown. That id is the last number in
- * /proc/sys/kernel/ns_last_pid and in /proc/loadavg. The file in /proc stays open, because this function runs for each
- * open(2) with O_TRUNC. */
+ * /proc/sys/kernel/ns_last_pid and in /proc/loadavg. The file in /proc stays open, because `raftctl top` asks often. */
 static pid_t find_newest(const struct mount *m)
 {
 	static int fd = -1;
@@ -467,11 +431,9 @@ void process_warn_of_hidden(void)
 	static bool has_warned;
 
 	if (!has_warned)
-		log_warn("raftfs cannot see a program that uses the mount in /proc. Such a program "
-		         "can read parts of two "
-		         "versions of a file, and its locks of directories exclude no other host. "
-		         "Run raftfs as root in the "
-		         "host's PID namespace");
+		log_warn("raftfs cannot see a program that uses the mount in /proc. "
+		         "Its locks of directories exclude no other host. "
+		         "Run raftfs as root in the host's PID namespace");
 	has_warned = true;
 }
 
@@ -630,7 +592,6 @@ static bool opens_by_handle(const struct mount *m, pid_t tid)
 
 const struct mount_processes linux_processes = {
         .has_descriptor = has_descriptor,
-        .count_open_files = count_open_files,
         .find_flock = flocks_find,
         .descends_from = descends_from,
         .newest = find_newest,

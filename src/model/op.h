@@ -452,6 +452,21 @@ struct fs_modes {
 /* An operation and its arguments. Every kind of operation can use the members up to `fence`,
  * and at most one of the members after it, whose comments list the kinds that use them. All other
  * members are 0. The struct does not own the data behind its pointers. */
+/* What the first change through a file that was opened with O_TRUNC does before it takes effect. */
+enum fs_emptying_flag {
+	/* Empty the file as FS_F_DEFERRED does. */
+	FS_EMPTY_OLD_BYTES = 1u << 0,
+	/* The change is an *overwrite*: it begins at offset 0. It empties the file completely if another overwrite has come
+	 * since `version`. With FS_EMPTY_OLD_BYTES, it also does so if the file was changed in place, but not truncated. */
+	FS_EMPTY_OVERWRITES = 1u << 1,
+};
+
+struct fs_emptying {
+	uint32_t flags;         /* enum fs_emptying_flag */
+	uint64_t version, size; /* of the file at open(2) */
+	int64_t mtime_ns;       /* only with FS_F_DEFERRED: the new modification time; 0: now */
+};
+
 struct fs_op {
 	enum fs_op_kind kind;
 	uint32_t flags;   /* enum fs_op_flag */
@@ -464,6 +479,7 @@ struct fs_op {
 	 * then end with an entry whose inode is 0, and which only has the cookie to continue with. */
 	uint64_t at;
 	struct fs_str fence; /* for any change of a session: see fence.h; empty: none */
+	struct fs_emptying emptying; /* for WRITE, FALLOCATE, COPY from another file, and SETATTR of the size */
 
 	uint64_t timeout_ms; /* for SESSION_OPEN */
 	uint64_t session;    /* for SESSION_EXPIRE: the session's id */

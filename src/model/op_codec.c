@@ -59,6 +59,8 @@ static const struct field fields[] = {
 	[119] = FIELD_DATA(deploy.steps, deploy.steps_len),
 	[120] = FIELD_DATA(past.images, past.images_len),
 	[121] = FIELD_STR(fence),
+	[122] = FIELD(emptying.flags), FIELD(emptying.version), FIELD(emptying.size),
+	[125] = FIELD(emptying.mtime_ns),
 };
 #undef STRUCT
 /* clang-format on */
@@ -69,10 +71,10 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {FS_VERSION_1_3, FS_F_END - 1, 121},
-        {FS_VERSION_2_0, 0, 122},
+        {FS_VERSION_2_0, 0, 126},
         {FS_VERSION_TEST, FS_F_TEST, sizeof(fields) / sizeof(fields[0])},
 };
-_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 122,
+_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 126,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

@@ -146,7 +146,7 @@ struct fs_op_row {
 	/* The flags and the arguments that this operation uses. Nodes ignore all other flags. They also ignore unlisted
 	 * fields that are common to all operations or lie within `member`. One flag is never listed: FS_F_FENCED
 	 * applies to every change and to READ, and uses the fields ino and lock_…. Nor is the field `fence`, which
-	 * applies to every change. */
+	 * applies to every change, or `emptying`, which applies to those with FS_F_TRUNC among their flags. */
 	uint32_t flags;
 	const struct fs_arg *args;
 

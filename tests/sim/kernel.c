@@ -264,30 +264,19 @@ static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms
 }
 
 /* As in Linux, an exiting process shows no descriptors, although it has not closed them yet. */
-static unsigned count_open_files(const struct mount *m, pid_t tid, uint64_t ino, int flags)
+static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags)
 {
 	const struct process *p = kernel_find(kernel_of(m), tid);
-	unsigned n = 0;
 
-	for (unsigned fd = 0; p != NULL && !p->is_exiting && fd < PROCESS_FDS; fd++) {
-		const struct open_file *f = p->fds[fd];
-		unsigned first = 0;
-
-		while (p->fds[first] != f)
-			first++;
-		n += f != NULL && first == fd && f->ino == ino &&
-		     ((f->flags ^ flags) & (O_ACCMODE | O_APPEND)) == 0;
-	}
-	return n;
-}
-
-static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
-                                          unsigned *budget)
-{
-	(void)budget;
 	if (tid == 0 || !EXCUSED(PROC_SHOWS_ALL_PROCESSES))
 		return PROCESS_UNKNOWN;
-	return count_open_files(m, tid, ino, flags) > 0 ? PROCESS_YES : PROCESS_NO;
+	for (unsigned fd = 0; p != NULL && !p->is_exiting && fd < PROCESS_FDS; fd++) {
+		const struct open_file *f = p->fds[fd];
+
+		if (f != NULL && f->ino == ino && ((f->flags ^ flags) & (O_ACCMODE | O_APPEND)) == 0)
+			return PROCESS_YES;
+	}
+	return PROCESS_NO;
 }
 
 static enum flock_answer find_flock(const struct mount *m, pid_t tid, uint64_t ino,
@@ -430,7 +419,9 @@ static bool cannot_prune(struct mount *m, const struct buf *inos)
  * "no". */
 static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
 {
-	if (kernel_find(kernel_of(m), tid)->has_reply)
+	const struct process *p = kernel_find(kernel_of(m), tid);
+
+	if (p != NULL && p->has_reply)
 		return false;
 	return ++*cpu_ns > (uint64_t)tid % 2;
 }
@@ -453,7 +444,6 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 
 static const struct mount_processes process_questions = {
         .has_descriptor = has_descriptor,
-        .count_open_files = count_open_files,
         .find_flock = find_flock,
         .descends_from = descends_from,
         .newest = find_newest,

@@ -25,6 +25,11 @@ static bool is_arg(enum fs_op_kind kind, const struct field *f)
 	return false;
 }
 
+static bool is_of_emptying(const struct field *f)
+{
+	return f->at - offsetof(struct fs_op, emptying) < sizeof(struct fs_emptying);
+}
+
 static bool is_sent(const struct fields *all, size_t at)
 {
 	return at < all->common || (at >= all->begin && at < all->end);
@@ -45,6 +50,7 @@ static struct fs_op with_others(struct fs_op op, bool are_set)
 
 		if (f->at < offsetof(struct fs_op, ino) || is_arg(op.kind, f) ||
 		    f->at == offsetof(struct fs_op, fence.p) ||
+		    (fs_op_has(op.kind, FS_WRITES_CONTENTS) && is_of_emptying(f)) ||
 		    (f->at == offsetof(struct fs_op, at) && fs_op_has(op.kind, FS_READS_PAST)))
 			continue;
 		if (f->type == FIELD_BYTES)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include "kernel_cache.h"
+#include "../locks/truncation.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
 #include "../state/send_reply.h"
@@ -17,6 +18,13 @@ const struct last_lookup *entries_last_lookup(const struct mount *m, pid_t pid, 
 	return l->pid == pid && l->ino == ino && !l->is_removed ? l : NULL;
 }
 
+void entries_note_open(struct mount *m, pid_t pid, uint64_t ino)
+{
+	struct last_lookup *l = &m->lookups[(unsigned)pid % MOUNT_LOOKUPS];
+
+	l->is_used |= l->pid == pid && l->ino == ino;
+}
+
 bool entries_lookup_is_current(const struct mount *m, const struct last_lookup *l)
 {
 	return mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
@@ -28,6 +36,7 @@ static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
 	struct mount *m = r->mount;
 	struct inode *i = inode_find(&m->inodes, attr->ino);
 	pid_t pid = fuse_req_ctx(r->req)->pid;
+	struct fs_attr shown = *attr;
 	struct fuse_entry_param e;
 	struct kernel_inode *k;
 
@@ -37,9 +46,10 @@ static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
 	}
 	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] =
 	        (struct last_lookup){pid, attr->ino, mount_now_ms(m), *attr, .is_removed = false};
+	truncation_show(m, &shown);
 	if (i != NULL)
-		i->kernel_size = attr->size;
-	reply_entry(&e, &m->view, attr);
+		i->kernel_size = shown.size;
+	reply_entry(&e, &m->view, &shown);
 	e.entry_timeout = timeouts.name_s;
 	e.attr_timeout = timeouts.attr_s;
 	if (send_reply_entry(request_take(r), &e) != 0)

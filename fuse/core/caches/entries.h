@@ -13,6 +13,8 @@ void entries_reply_lookup(struct request *r, const struct fs_attr *attr);
 
 /* Returns the latest lookup of thread `pid` if that lookup found `ino`, and otherwise NULL. */
 const struct last_lookup *entries_last_lookup(const struct mount *m, pid_t pid, uint64_t ino);
+/* Thread `pid` has opened the inode. */
+void entries_note_open(struct mount *m, pid_t pid, uint64_t ino);
 /* Whether the lookup `l` is so recent that it probably belongs to the thread's current system call. */
 bool entries_lookup_is_current(const struct mount *m, const struct last_lookup *l);
 

@@ -73,6 +73,14 @@ static void add_object(struct kernel_cache *c, uint64_t object, uint64_t until_m
 	HASH_ADD(hh, c->objects, object, sizeof(o->object), o);
 }
 
+bool kernel_cache_may_have_attributes(const struct mount *m, uint64_t ino)
+{
+	const struct timed_object *o =
+	        find_object(&m->kernel_cache, object_of_inode(view_cluster_ino(&m->view, ino)));
+
+	return o != NULL && o->until_ms > kernel_now_ms(m);
+}
+
 /* ---- replies that the calling thread may not have processed yet ---- */
 
 static struct timed_reply *reply_slot(struct kernel_cache *c, pid_t tid)
@@ -248,8 +256,8 @@ static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
 	       !r->mount->options->notify && !ops_lacks_level(attr, ACCESS_PASS);
 }
 
-/* Whether the mount may report different sizes for the same version of the file. The size can depend on the calling
- * thread (truncation.h, optimistic_locks.h), or on the pages that the kernel has cached (pages.h). */
+/* Whether the mount may report different sizes for the same version of the file. The size can depend on a pending
+ * truncation (truncation.h), on the calling thread (optimistic_locks.h), or on the kernel's pages (pages.h). */
 static bool has_varying_size(struct mount *m, uint64_t ino)
 {
 	const struct inode *i = inode_find(&m->inodes, ino);

@@ -34,6 +34,9 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
  * the kernel has started that reply's cache timeout. */
 void kernel_cache_note_request(struct mount *m, pid_t tid);
 
+/* Whether the kernel may still use the attributes of a processed reply. */
+bool kernel_cache_may_have_attributes(const struct mount *m, uint64_t ino);
+
 /* Call this when this mount has renamed a directory. For a short time afterwards, the mount lets the kernel cache no
  * names. */
 void kernel_cache_note_move(struct mount *m);

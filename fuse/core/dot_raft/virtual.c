@@ -60,6 +60,18 @@ bool virtual_has(fuse_ino_t parent, const char *name)
 	return virtual_is(parent) || (parent == FS_ROOT_INO && strcmp(name, VIRTUAL_NAME) == 0);
 }
 
+/* sendfile(2) and splice(2) would take a file of size 0 for empty. Each open(2) gets its own text, so a file shows the
+ * size of the longest one. */
+static size_t find_size(const struct mount *m, fuse_ino_t ino)
+{
+	size_t size = 0;
+
+	for (const struct file *f = m->plain_files; f != NULL; f = f->next)
+		if (f->text_ino == ino && f->text.len > size)
+			size = f->text.len;
+	return size;
+}
+
 static void fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
 {
 	bool dir = ino == VIRTUAL_DIR || ino == KEYS_DIR;
@@ -80,6 +92,8 @@ static void fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
 	} else if (past_dir_has(ino)) {
 		st->st_mode = S_IFLNK | 0777;
 		st->st_size = snprintf(NULL, 0, "%" PRIu64, (uint64_t)(ino & ~PAST_DIR));
+	} else if (!dir) {
+		st->st_size = (off_t)find_size(m, ino);
 	}
 }
 
@@ -145,13 +159,16 @@ void virtual_readdir(struct mount *m, fuse_req_t req, size_t size, off_t off)
 /* ---- open and read ---- */
 
 /* Takes `text`. */
-static void reply_with_text(struct mount *m, fuse_req_t req, const struct fuse_file_info *fi,
-                            struct buf text)
+static void reply_with_text(struct mount *m, fuse_req_t req, enum virtual_file which,
+                            const struct fuse_file_info *fi, struct buf text)
 {
 	struct fuse_file_info reply = *fi;
 	struct file *f = file_new_plain(m);
 
 	f->text = text;
+	f->text_ino = file_ino(which);
+	if (text.len > 0)
+		m->shell->kernel.grow_file(m, f->text_ino, text.len);
 	file_fill_reply(m, f, NULL, &reply);
 	if (send_reply_open(req, &reply) != 0)
 		file_free_plain(m, f);
@@ -180,7 +197,7 @@ static void on_survey_done(void *ctx)
 		virtual_put_leader(w->survey, &text);
 	else
 		virtual_put_members(w->survey, &text);
-	reply_with_text(w->mount, w->req, &w->fi, text);
+	reply_with_text(w->mount, w->req, w->which, &w->fi, text);
 	end_waiting(w);
 }
 
@@ -189,7 +206,7 @@ static void on_events_written(void *ctx, struct buf text)
 	struct waiting_open *w = ctx;
 
 	rfs_check(w->watch == NULL);
-	reply_with_text(w->mount, w->req, &w->fi, text);
+	reply_with_text(w->mount, w->req, w->which, &w->fi, text);
 	end_waiting(w);
 }
 
@@ -274,13 +291,17 @@ void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct 
 		buf_printf(&text, "%s\n", RAFTFS_VERSION);
 	else
 		virtual_put_last_error(m, requester_of(req).uid, &text);
-	reply_with_text(m, req, fi, text);
+	reply_with_text(m, req, which, fi, text);
 }
 
-void virtual_read(fuse_req_t req, size_t size, off_t off, const struct file *f)
+void virtual_read(fuse_req_t req, size_t size, off_t off, const struct file *f, bool is_for_pages)
 {
 	size_t from = (size_t)off < f->text.len ? (size_t)off : f->text.len;
 	size_t n = f->text.len - from < size ? f->text.len - from : size;
 
-	(void)send_reply_buf(req, n > 0 ? (const char *)f->text.data + from : NULL, n);
+	/* All readers would share the pages. After EINVAL, programs use read(2). */
+	if (is_for_pages)
+		(void)send_reply_err(req, EINVAL);
+	else
+		(void)send_reply_buf(req, n > 0 ? (const char *)f->text.data + from : NULL, n);
 }

@@ -140,15 +140,9 @@ static const struct field file_list[] = {
         [12] = FIELD(truncation.version),
         [13] = FIELD(truncation.size),
         [14] = FIELD(truncation.mtime_ns),
-        [15] = FIELD(truncation.mtime_was_set),
         [16] = FIELD(truncation.lock_is_lost),
-        [17] = FIELD(truncation.was_closed),
         [18] = FIELD(truncation.capability_asked),
-        [19] = FIELD_INT(truncation.newest_pid),
-        [20] = FIELD(truncation.lock.exists),
-        [21] = FIELD(truncation.lock.bytes),
-        [22] = FIELD(truncation.lock.owner),
-        /* 23 is retired */
+        /* 15, 17, and 19 to 23 are retired */
         [29] = FIELD(lacks_write),
         [30] = FIELD(truncation.shown_ns),
         [31] = FIELD(copying.target),
@@ -160,11 +154,13 @@ static const struct field file_list[] = {
         [37] = FIELD(command.has_changed),
         [38] = FIELD(command.is_temporary),
         COMMAND_REF_FIELDS(39, command.ref),
-        [43] = FIELD(truncation.n_similar),
         [44] = FIELD_INT(deferred_errno),
-        /* 45 is retired */
+        /* 43 and 45 are retired */
         [46] = FIELD(directory),
         [47] = FIELD(was_listed),
+        [48] = FIELD(truncation.may_overwrite),
+        [49] = FIELD(reading.start),
+        [50] = FIELD(text_ino),
 };
 #undef STRUCT
 

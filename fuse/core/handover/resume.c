@@ -27,8 +27,7 @@ static const struct field request_list[] = {
         [9] = FIELD(write_offset),
         [10] = FIELD(change),
         [11] = FIELD(truncates),
-        [12] = FIELD(needs_truncation),
-        /* 13 to 15, and 17, are retired */
+        /* 12 to 15, and 17, are retired */
         [16] = FIELD(unlocked_at),
         [18] = FIELD(extends_command),
         COMMAND_REF_FIELDS(19, command),

@@ -187,26 +187,6 @@ uint64_t locks_token_of_reader(const struct request *r)
 	return l != NULL ? l->token : 0;
 }
 
-void locks_note_truncation(const struct mount *m, struct file *f)
-{
-	const struct held_lock *l = f->pid > 0 ? find_lock_of_thread(m, f->inode, f->pid) : NULL;
-
-	rfs_check(f->truncation.state == TRUNCATION_PENDING);
-	if (l == NULL)
-		return;
-	f->truncation.lock.exists = true;
-	f->truncation.lock.bytes = l->bytes;
-	f->truncation.lock.owner = l->owner;
-}
-
-bool locks_ends_lock_of_truncation(const struct fs_op *op, const struct file *f)
-{
-	const struct truncation *t = &f->truncation;
-
-	return op->kind == FS_OP_UNLOCK && t->lock.exists &&
-	       op_has_owner(op, t->lock.owner, t->lock.bytes);
-}
-
 /* ---- lost locks ---- */
 
 void held_lock_restore_loss(struct mount *m, struct held_lock *l)
@@ -219,8 +199,8 @@ void held_lock_restore_loss(struct mount *m, struct held_lock *l)
 /* The holder of `l` has opened these files before it released the lost lock, so their truncation must not happen. */
 static void fence_pending_truncations(struct mount *m, const struct held_lock *l)
 {
-	for (struct file *f = m->by_handle; f != NULL; f = f->hh.next)
-		if (f->truncation.state == TRUNCATION_PENDING && fencing_covers_file(m, l, f))
+	for (struct file *f = m->truncations.pending; f != NULL; f = f->truncation.next)
+		if (fencing_covers_file(m, l, f))
 			f->truncation.lock_is_lost = true;
 }
 
@@ -266,19 +246,6 @@ static bool is_being_upgraded(const struct held_lock *l)
 	return false;
 }
 
-/* The UNLOCK of a released lock waits for the truncations that began under it. They are lost with that lock. */
-static void lose_truncations_of_released_locks(const struct inode *i)
-{
-	for (struct file *f = i->files; f != NULL; f = f->next) {
-		struct truncation *t = &f->truncation;
-		const struct held_lock *l = held_lock_find(i, t->lock.owner, t->lock.bytes);
-
-		if (t->state == TRUNCATION_PENDING && t->lock.exists && !t->lock.has_survived)
-			t->lock_is_lost |= l == NULL || l->ranges.len == 0;
-		t->lock.has_survived = false;
-	}
-}
-
 void locks_lose_all(struct mount *m)
 {
 	struct held_lock *l, *next;
@@ -286,7 +253,6 @@ void locks_lose_all(struct mount *m)
 	m->last_break_index = 0;
 	for (struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
 		i->broken_index = 0;
-		lose_truncations_of_released_locks(i);
 		DL_FOREACH_SAFE (i->locks, l, next) {
 			if (l->has_survived || l->lost)
 				l->has_survived = false;
@@ -307,7 +273,6 @@ void held_lock_check_break(struct mount *m, struct held_lock *l)
 static void note_break(struct mount *m, struct inode *i, uint64_t index)
 {
 	i->broken_index = max_u64(i->broken_index, index);
-	lose_truncations_of_released_locks(i);
 	for (struct held_lock *l = i->locks; l != NULL; l = l->next) {
 		if (l->ranges.len == 0 && l->since_index < index) /* its UNLOCK may wait for a truncation */
 			fence_pending_truncations(m, l);

@@ -73,11 +73,6 @@ void held_lock_fence_read(const struct mount *m, const struct held_lock *l, stru
 /* The nodes have answered such a read, and the file had this version. */
 void locks_note_fenced_read(const struct request *r, uint64_t version);
 
-/* `f` was opened with O_TRUNC. Remember the lock under which that happened, if there is one. */
-void locks_note_truncation(const struct mount *m, struct file *f);
-/* Whether `op` is an UNLOCK of that lock. */
-bool locks_ends_lock_of_truncation(const struct fs_op *op, const struct file *f);
-
 /* Whether `r` (LOCK or LOCK_TEST) must wait until a closed file has been unlocked. */
 bool locks_must_wait(const struct request *r);
 

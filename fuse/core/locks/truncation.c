@@ -1,246 +1,223 @@
-/* Decides when a file that was opened with O_TRUNC is emptied. */
+/* Keeps the truncation of a file that was opened with O_TRUNC until a request takes it along. */
 #include "truncation.h"
 
-#include <errno.h>
+#include <fcntl.h>
 #include <utlist.h>
-#include "locks.h"
 #include "../state/reply.h"
 
 static bool is_pending(const struct file *f)
 {
-	return f != NULL && f->truncation.state == TRUNCATION_PENDING;
+	return f->truncation.state == TRUNCATION_PENDING;
 }
 
-static void drop_if_overtaken(struct file *f)
+static void set_state(struct mount *m, struct file *f, enum truncation_state state)
 {
-	if (f != NULL && f->truncation.state == TRUNCATION_OVERTAKEN)
-		f->truncation.state = TRUNCATION_NONE;
+	if (is_pending(f))
+		DL_DELETE2(m->truncations.pending, f, truncation.prev, truncation.next);
+	f->truncation.state = state;
+	if (is_pending(f))
+		DL_APPEND2(m->truncations.pending, f, truncation.prev, truncation.next);
 }
 
-void truncation_begin(const struct mount *m, struct file *f, const struct fs_attr *attr)
+static void take_attributes(struct truncation *t, const struct fs_attr *attr)
+{
+	t->version = attr->version;
+	t->size = attr->size;
+	t->mtime_ns = attr->mtime_ns;
+}
+
+void truncation_begin_created(struct file *f, const struct fs_attr *attr)
 {
 	rfs_check((f->flags & O_TRUNC) != 0 && f->truncation.state == TRUNCATION_NONE);
-	f->truncation = (struct truncation){.state = TRUNCATION_PENDING,
-	                                    .version = attr->version,
-	                                    .size = attr->size,
-	                                    .mtime_ns = attr->mtime_ns,
-	                                    .newest_pid = m->shell->processes->newest(m)};
-	f->truncation.n_similar = file_count_similar(m, f);
-	locks_note_truncation(m, f);
+	f->truncation.may_overwrite = true;
+	take_attributes(&f->truncation, attr);
+}
+
+void truncation_begin(struct mount *m, struct file *f, const struct fs_attr *attr)
+{
+	truncation_begin_created(f, attr);
+	f->truncation.opened_ms = mount_now_ms(m);
+	set_state(m, f, TRUNCATION_PENDING);
+}
+
+/* Returns the pending truncation that covers the others of its inode, or NULL. */
+static struct truncation *find_newest(const struct inode *i)
+{
+	struct truncation *newest = NULL;
+
+	for (struct file *f = i->files; f != NULL; f = f->next)
+		if (is_pending(f) && (newest == NULL || f->truncation.version > newest->version))
+			newest = &f->truncation;
+	return newest;
 }
 
 /* ---- before a request ---- */
 
-static bool can_carry(const struct request *r, const struct fs_op *op)
+static bool nodes_decide_emptying(const struct mount *m)
 {
+	return client_protocol_version(m->client) >= FS_VERSION_2_0;
+}
+
+/* Whether `r` changes contents through its open file, and needs none of the old ones. */
+static bool is_own_change(const struct request *r)
+{
+	const struct fs_op *op = &r->args.op;
+
+	return r->args.file != NULL && r->args.kind == REQUEST_ORDINARY &&
+	       fs_op_changes_contents(op) &&
+	       (op->kind != FS_OP_COPY || op->range.from_ino != op->ino);
+}
+
+static bool is_overwrite(const struct request *r)
+{
+	const struct fs_op *op = &r->args.op;
+
+	if (!is_own_change(r) || (r->args.file->truncation.state == TRUNCATION_NONE &&
+	                          !r->args.file->truncation.may_overwrite))
+		return false;
 	if (op->kind == FS_OP_WRITE)
-		return r->args.kind != REQUEST_WRITE_BACK;
-	return fs_op_changes_contents(op) && (op->kind != FS_OP_COPY || op->range.from_ino != op->ino);
+		return op->write.offset == 0 && (op->flags & FS_F_APPEND) == 0;
+	return op->kind == FS_OP_COPY && op->range.offset == 0;
 }
 
-static struct file *find_opened_by(const struct inode *i, pid_t tid)
+static bool is_unapplied(const struct file *f)
 {
-	struct file *f;
-
-	DL_FOREACH (i->files, f) {
-		if (is_pending(f) && f->pid == tid && tid != 0)
-			return f;
-	}
-	return NULL;
+	return is_pending(f) || f->truncation.state == TRUNCATION_FAILED;
 }
 
-/* Returns the open file whose pending truncation must be applied before `op`; NULL: none. */
-static struct file *find_pending_before(const struct request *r, const struct fs_op *op)
+bool truncation_can_carry(const struct request *r)
 {
-	bool changes = fs_op_changes_contents(op);
-	struct file *f;
-
-	if (is_pending(r->args.file))
-		return r->args.file;
-	if (!changes && !fs_op_has(op->kind, FS_READS_CONTENTS) && op->kind != FS_OP_UNLOCK)
-		return NULL;
-	DL_FOREACH (r->inode->files, f) {
-		if (is_pending(f) &&
-		    (changes || f->is_released || locks_ends_lock_of_truncation(op, f) ||
-		     (r->caller != 0 && f->pid == r->caller) ||
-		     file_is_held_by(r->mount, f, r->caller) == PROCESS_YES))
-			return f;
-	}
-	return NULL;
+	if (is_overwrite(r))
+		return true;
+	/* With the old protocol, FS_F_TRUNC would erase what others have written since open(2). After a failure, nothing
+	 * else is left. */
+	return is_own_change(r) && is_unapplied(r->args.file) &&
+	       (nodes_decide_emptying(r->mount) || !is_pending(r->args.file));
 }
 
-bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **send_first)
+static struct fs_emptying choose_emptying(const struct request *r)
 {
-	struct file *f = r->args.file, *other;
-	bool changes = fs_op_changes_contents(op);
-	struct inode *i = r->inode;
+	const struct truncation *own = &r->args.file->truncation, *newest = find_newest(r->inode);
+	const struct truncation *t =
+	        newest != NULL && (newest->version > own->version || !is_unapplied(r->args.file))
+	                ? newest
+	                : own;
+	struct fs_emptying e = {.version = t->version};
 
-	rfs_check(i != NULL && (f == NULL || f->inode == i));
-	*send_first = NULL;
-	if (r->args.ino == 0 && op->kind != FS_OP_UNLOCK)
-		return false;
-	if (!can_carry(r, op))
-		drop_if_overtaken(f);
-	if (i->truncation != NULL) {
-		r->truncates = is_pending(f) ? TRUNCATES_BEFORE : TRUNCATES_NOTHING;
-		return changes || find_pending_before(r, op) != NULL;
+	if (is_overwrite(r))
+		e.flags |= FS_EMPTY_OVERWRITES;
+	if (newest != NULL || is_unapplied(r->args.file)) {
+		e.flags |= FS_EMPTY_OLD_BYTES;
+		e.size = t->size;
 	}
-	if (r->args.kind == REQUEST_TRUNCATION ||
-	    (f != NULL && f->truncation.state != TRUNCATION_NONE && can_carry(r, op))) {
-		op->flags |= r->args.kind == REQUEST_TRUNCATION ? 0 : FS_F_TRUNC;
-		r->truncates = TRUNCATES_ITSELF;
-		i->truncation = r;
-		return false;
-	}
-	DL_FOREACH (changes ? i->files : NULL, other)
-		drop_if_overtaken(other);
-	*send_first = find_pending_before(r, op);
-	if (changes && f != NULL && f->truncation.state == TRUNCATION_FAILED)
-		*send_first = f;
-	r->truncates = f != NULL && *send_first == f ? TRUNCATES_BEFORE : TRUNCATES_NOTHING;
-	return *send_first != NULL;
+	return e;
 }
 
-struct fs_op truncation_op(const struct file *f)
+void truncation_note_sending(struct request *r)
 {
-	const struct truncation *t = &f->truncation;
+	rfs_check(r->inode->truncation == NULL); /* an inode has one under way at a time */
+	r->inode->truncation = r;
+	r->truncates = true;
+}
 
-	rfs_check(t->state == TRUNCATION_PENDING || t->state == TRUNCATION_FAILED);
-	return (struct fs_op){.kind = FS_OP_SETATTR,
-	                      .ino = f->inode->ino,
-	                      .flags = file_kill_suid(f->uid) | FS_F_DEFERRED,
-	                      .version = t->version,
-	                      .attr = {.valid = FS_SET_SIZE | (t->mtime_was_set ? FS_SET_MTIME : 0),
-	                               .size = t->size,
-	                               .mtime_ns = t->mtime_ns}};
+void truncation_add_to_op(struct request *r, struct fs_op *op)
+{
+	struct fs_emptying e;
+
+	if (!truncation_can_carry(r))
+		return;
+	e = choose_emptying(r);
+	if ((e.flags & FS_EMPTY_OLD_BYTES) != 0 ||
+	    r->args.file->truncation.state == TRUNCATION_OVERTAKEN)
+		truncation_note_sending(r);
+	if (nodes_decide_emptying(r->mount))
+		op->emptying = e;
+	else if (r->truncates)
+		op->flags |= FS_F_TRUNC;
+}
+
+struct fs_op truncation_op(const struct mount *m, const struct file *f)
+{
+	const struct truncation *t = find_newest(f->inode);
+
+	rfs_check(is_pending(f));
+	return (struct fs_op){
+	        .kind = FS_OP_SETATTR,
+	        .ino = f->inode->ino,
+	        .flags = file_kill_suid(f->uid) | FS_F_DEFERRED,
+	        .version = t->version,
+	        .emptying = {.mtime_ns = nodes_decide_emptying(m) ? t->shown_ns : 0},
+	        .attr = {.valid = FS_SET_SIZE, .size = t->size, .mtime_ns = t->mtime_ns}};
 }
 
 /* ---- after a request ---- */
 
-/* A file that was opened on the resulting version has not been overtaken: the reply was merely late,
- * or the truncation has spared that version. */
-static void note_applied(struct inode *i, struct file *f, const struct fs_result *res)
+void truncation_fail(struct mount *m, struct file *f)
 {
-	struct file *other;
+	if (is_pending(f))
+		set_state(m, f, TRUNCATION_FAILED);
+}
 
-	if (f != NULL)
-		f->truncation.state = TRUNCATION_NONE;
-	DL_FOREACH (i->files, other) {
-		if (is_pending(other) &&
-		    (!res->has_attr || other->truncation.version < res->attr.version))
-			other->truncation.state = TRUNCATION_OVERTAKEN;
+/* A file that was opened on the resulting version is not concerned: the reply was merely late. A change that has carried
+ * no truncation was under way during open(2), so it counts as earlier. */
+static void note_change(const struct request *r, const struct fs_attr *attr)
+{
+	const enum truncation_state next = is_overwrite(r) ? TRUNCATION_OVERTAKEN : TRUNCATION_NONE;
+
+	for (struct file *f = r->inode->files; f != NULL; f = f->next) {
+		if (f->truncation.state == TRUNCATION_OVERTAKEN && !r->truncates)
+			set_state(r->mount, f, TRUNCATION_NONE);
+		if (!is_pending(f) || f->truncation.version >= attr->version)
+			continue;
+		if (r->truncates)
+			set_state(r->mount, f, next);
+		else
+			take_attributes(&f->truncation, attr);
 	}
-}
-
-static void note_mtime_set(struct inode *i, int64_t mtime_ns)
-{
-	struct file *f;
-
-	DL_FOREACH (i->files, f) {
-		f->truncation.mtime_ns = mtime_ns;
-		f->truncation.mtime_was_set = true;
-	}
-}
-
-void truncation_fail(struct file *f)
-{
-	if (f->truncation.state != TRUNCATION_NONE)
-		f->truncation.state = TRUNCATION_FAILED;
-}
-
-static bool is_awaited_by_unlock(const struct request *r)
-{
-	const struct request *waiter;
-
-	DL_FOREACH2(r->inode->truncation_waiters, waiter, wait_next)
-	{
-		if (waiter->args.op.kind == FS_OP_UNLOCK &&
-		    find_pending_before(waiter, &waiter->args.op) == r->args.file)
-			return true;
-	}
-	return false;
-}
-
-/* A truncation alone may fail for the sake of another file's request. It then stays pending, unless
- * its lock is lost, or is about to be released. */
-static bool has_failed_for_good(const struct request *r, int code)
-{
-	if (code == 0 || code == -ESTALE || r->args.kind != REQUEST_TRUNCATION)
-		return code != 0;
-	return is_awaited_by_unlock(r);
-}
-
-/* False if the truncation has spared the file, its new end, or its modification time. */
-static bool has_emptied_now(const struct fs_result *res)
-{
-	return res->err == 0 && res->has_attr && res->attr.version == res->index &&
-	       res->attr.size == 0 && res->attr.mtime_ns == res->attr.ctime_ns;
 }
 
 void truncation_note_end(const struct request *r, const struct fs_result *res)
 {
+	const bool is_alone = r->args.kind == REQUEST_TRUNCATION;
 	struct file *f = r->args.file;
 
-	rfs_check(r->inode != NULL);
-	if (f != NULL && r->args.kind == REQUEST_TRUNCATION)
-		f->truncation.has_other_mtime = has_emptied_now(res) && f->truncation.shown_ns != 0;
-	/* An unlock never fails, so close(2) must report the error. */
-	if (f != NULL && r->args.kind == REQUEST_TRUNCATION && has_failed_for_good(r, res->err) &&
-	    is_awaited_by_unlock(r))
+	if (!fs_op_changes_contents(&r->args.op))
+		return;
+	if (res->err == 0 && res->has_attr)
+		note_change(r, &res->attr);
+	if (f == NULL || r->args.kind == REQUEST_WRITE_BACK)
+		return;
+	if (res->err == 0) {
+		f->truncation.may_overwrite &= is_alone;
+		set_state(r->mount, f, TRUNCATION_NONE);
+		return;
+	}
+	if (is_alone) /* perhaps no call waits for it */
 		f->deferred_errno = reply_errno_ino(res->err, true);
-	if (r->truncates == TRUNCATES_ITSELF && res->err == 0)
-		note_applied(r->inode, f, res);
-	else if (res->err == 0 && (r->args.op.attr.valid & (FS_SET_MTIME | FS_SET_MTIME_NOW)) != 0)
-		note_mtime_set(r->inode, res->attr.mtime_ns);
-	else if (f != NULL && has_failed_for_good(r, res->err) &&
-	         (r->truncates != TRUNCATES_NOTHING || fs_op_changes_contents(&r->args.op)))
-		truncation_fail(f);
-}
-
-bool truncation_note_close(const struct mount *m, struct file *f, pid_t tid)
-{
-	bool was_closed = f->truncation.was_closed;
-	enum process_answer held;
-
-	file_recount_similar(m, f, tid);
-	if (!is_pending(f))
-		return false;
-	f->truncation.was_closed = true;
-	held = file_is_held_after_close(m, f, tid, f->truncation.newest_pid);
-	return held == PROCESS_NO || (held == PROCESS_UNKNOWN && was_closed);
+	truncation_fail(r->mount, f);
 }
 
 /* ---- questions of the kernel ---- */
 
-bool truncation_is_pending_for(const struct inode *i, pid_t tid)
+bool truncation_is_pending(const struct inode *i)
 {
-	return find_opened_by(i, tid) != NULL;
+	return i != NULL && find_newest(i) != NULL;
 }
 
-void truncation_show(const struct mount *m, const struct inode *i, pid_t tid, struct fs_attr *attr)
+void truncation_show(struct mount *m, struct fs_attr *attr)
 {
-	struct file *f = find_opened_by(i, tid);
-	struct truncation *t;
+	const struct inode *i =
+	        m->truncations.pending != NULL ? inode_find(&m->inodes, attr->ino) : NULL;
+	struct truncation *t = i != NULL ? find_newest(i) : NULL;
 
-	rfs_check(f != NULL);
-	t = &f->truncation;
+	if (t == NULL)
+		return;
 	attr->size = attr->blocks = 0;
-	if (t->mtime_was_set || t->mtime_ns != attr->mtime_ns)
+	if (t->mtime_ns != attr->mtime_ns) /* another host has set it since */
 		return;
 	if (t->shown_ns == 0)
 		t->shown_ns = (int64_t)m->shell->date_ns(m);
 	attr->mtime_ns = t->shown_ns;
-}
-
-bool truncation_take_time_op(struct file *f, struct fs_op *op)
-{
-	const bool is_needed = f->truncation.has_other_mtime;
-
-	f->truncation.has_other_mtime = false;
-	*op = (struct fs_op){.kind = FS_OP_SETATTR,
-	                     .ino = f->inode->ino,
-	                     .attr = {.valid = FS_SET_MTIME, .mtime_ns = f->truncation.shown_ns}};
-	return is_needed;
 }
 
 bool truncation_answers_capability(const struct inode *i, pid_t tid)

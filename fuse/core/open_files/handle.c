@@ -10,10 +10,6 @@
 #include "../state/send_reply.h"
 #include "../../../src/base/mem.h"
 
-/* The limits of one search in /proc. */
-#define DESCRIPTORS_MAX 4096u
-#define PROCESSES_MAX   1024
-
 /* The largest write can take this long on a slow link. A timeout that the user has given also counts that time. */
 #define LARGE_WRITE_MS 60000u
 
@@ -26,6 +22,8 @@ struct file *file_add(struct mount *m, struct inode *i, const struct file *from)
 	f->inode = i;
 	DL_APPEND(*list, f);
 	HASH_ADD(hh, m->by_handle, handle, sizeof(f->handle), f);
+	if (f->truncation.state == TRUNCATION_PENDING)
+		DL_APPEND2(m->truncations.pending, f, truncation.prev, truncation.next);
 	if (f->directory != 0)
 		open_directories_add(&m->directories, f->directory, f->handle);
 	if (f->directory != 0 && i != NULL)
@@ -58,6 +56,8 @@ void file_attach_directory(struct mount *m, struct file *f)
 void file_free(struct mount *m, struct file *f)
 {
 	RFS_MAGIC_CHECK(f, FILE_MAGIC);
+	if (f->truncation.state == TRUNCATION_PENDING)
+		DL_DELETE2(m->truncations.pending, f, truncation.prev, truncation.next);
 	if (f->directory != 0)
 		open_directories_remove(&m->directories, f->directory, f->handle);
 	HASH_DEL(m->by_handle, f);
@@ -168,14 +168,10 @@ bool file_looks_alike(const struct file *f, const struct file *other)
 
 enum process_answer file_has_lookalike_in(const struct mount *m, const struct file *f, pid_t tid)
 {
-	unsigned budget = DESCRIPTORS_MAX;
-
-	return m->shell->processes->has_descriptor(m, tid, f->inode->ino, f->flags, &budget);
+	return m->shell->processes->has_descriptor(m, tid, f->inode->ino, f->flags);
 }
 
-/* Whether a descriptor of thread `tid` that looks like `f` may belong to another open file. Files
- * that a third process opened do not count: a reader could otherwise see the truncation of `echo x
- * > file` before the write. */
+/* Whether a descriptor of thread `tid` that looks like `f` may belong to another open file. */
 static bool has_similar_file(const struct file *f, pid_t tid)
 {
 	const struct file *other;
@@ -187,117 +183,9 @@ static bool has_similar_file(const struct file *f, pid_t tid)
 	return false;
 }
 
-static enum process_answer ask_process(const struct mount *m, const struct file *f, pid_t tid,
-                                       unsigned *budget)
-{
-	enum process_answer answer =
-	        m->shell->processes->has_descriptor(m, tid, f->inode->ino, f->flags, budget);
-
-	return answer == PROCESS_YES && has_similar_file(f, tid) ? PROCESS_UNKNOWN : answer;
-}
-
 enum process_answer file_is_held_by(const struct mount *m, const struct file *f, pid_t tid)
 {
-	unsigned budget = DESCRIPTORS_MAX;
+	const enum process_answer answer = file_has_lookalike_in(m, f, tid);
 
-	return ask_process(m, f, tid, &budget);
-}
-
-/* Returns how many open files of thread `tid` look like `f`. Returns 0 if that is unknown, or if the mount has no other
- * file that could be mistaken for `f`. */
-static unsigned count_candidates(const struct mount *m, const struct file *f, pid_t tid)
-{
-	const struct file *other = f->inode->files;
-
-	while (other != NULL && !file_looks_alike(f, other))
-		other = other->next;
-	if (other == NULL || m->shell->processes->count_open_files == NULL)
-		return 0;
-	return m->shell->processes->count_open_files(m, tid, f->inode->ino, f->flags);
-}
-
-unsigned file_count_similar(const struct mount *m, const struct file *f)
-{
-	return count_candidates(m, f, f->pid);
-}
-
-static bool may_inherit(const struct mount *m, pid_t tid, pid_t from)
-{
-	return m->shell->processes->descends_from(m, tid, from) != PROCESS_NO;
-}
-
-/* Returns how many files that look like `f`, and were opened after it, thread `tid` may have. */
-static unsigned count_later(const struct mount *m, const struct file *f, pid_t tid)
-{
-	unsigned n = 0;
-
-	for (const struct file *later = f->next; later != NULL; later = later->next)
-		n += file_looks_alike(f, later) && may_inherit(m, tid, later->pid) &&
-		     (later->pid == tid || may_inherit(m, later->pid, f->pid));
-	return n;
-}
-
-void file_recount_similar(const struct mount *m, const struct file *closed, pid_t tid)
-{
-	for (struct file *f = closed->next; f != NULL; f = f->next) {
-		struct truncation *t = &f->truncation;
-
-		if (t->state == TRUNCATION_PENDING && t->n_similar > 0 && f->pid == tid &&
-		    file_looks_alike(f, closed) &&
-		    count_candidates(m, f, tid) <= t->n_similar + count_later(m, f, tid))
-			t->n_similar--;
-	}
-}
-
-/* Whether thread `tid` still has `f` after thread `closer` has closed a descriptor of it. /proc does not show to which
- * open file a descriptor belongs. So `tid` must have more similar files than other calls of open(2) explain. */
-static enum process_answer ask_after_close(const struct mount *m, const struct file *f, pid_t tid,
-                                           pid_t closer, unsigned *budget)
-{
-	const enum process_answer answer = ask_process(m, f, tid, budget);
-	const unsigned n = answer != PROCESS_NO ? count_candidates(m, f, tid) : 0;
-
-	if (n == 0)
-		return answer;
-	if (!may_inherit(m, tid, f->pid) && !may_inherit(m, tid, closer) &&
-	    !may_inherit(m, closer, tid))
-		return PROCESS_NO;
-	return n > f->truncation.n_similar + count_later(m, f, tid) ? PROCESS_YES : PROCESS_NO;
-}
-
-/* Ask `n` ids, beginning with `pid`. `step` is 1 or -1. */
-static bool is_held_in_range(const struct mount *m, const struct file *f, pid_t pid, int step,
-                             int n, pid_t except)
-{
-	for (unsigned budget = DESCRIPTORS_MAX; n > 0 && pid > 0 && budget > 0; pid += step, n--) {
-		if (pid != except && ask_after_close(m, f, pid, except, &budget) == PROCESS_YES)
-			return true;
-	}
-	return false;
-}
-
-enum process_answer file_is_held_after_close(const struct mount *m, const struct file *f, pid_t tid,
-                                             pid_t newest_pid)
-{
-	unsigned budget = DESCRIPTORS_MAX;
-	enum process_answer closer = ask_after_close(m, f, tid, tid, &budget);
-	pid_t last, n, process, parent;
-
-	if (closer == PROCESS_YES ||
-	    (tid != f->pid && (ask_after_close(m, f, f->pid, tid, &budget) == PROCESS_YES ||
-	                       (m->shell->processes->get_ids(m, tid, &process, &parent) &&
-	                        ask_after_close(m, f, parent, tid, &budget) == PROCESS_YES))))
-		return PROCESS_YES;
-	/* A process that has inherited the file is younger than the file. */
-	last = newest_pid > 0 ? m->shell->processes->newest(m) : 0;
-	n = last - newest_pid;
-	if (last == 0)
-		return PROCESS_UNKNOWN;
-	if (n >= 0 && n <= PROCESSES_MAX)
-		return is_held_in_range(m, f, newest_pid + 1, 1, n, tid) ? PROCESS_YES : closer;
-	/* The ids have wrapped around, or are too many. Search the first and the latest ones. */
-	if (is_held_in_range(m, f, newest_pid + 1, 1, PROCESSES_MAX, tid) ||
-	    is_held_in_range(m, f, last, -1, PROCESSES_MAX, tid))
-		return PROCESS_YES;
-	return PROCESS_UNKNOWN;
+	return answer == PROCESS_YES && has_similar_file(f, tid) ? PROCESS_UNKNOWN : answer;
 }

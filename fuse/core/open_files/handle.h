@@ -17,20 +17,20 @@ enum truncation_state { /* records.h stores these numbers */
 
 struct truncation {
 	enum truncation_state state;
+	bool may_overwrite;     /* the file was opened with O_TRUNC, and nothing was changed through it yet */
 	uint64_t version, size; /* of the inode at open(2) */
-	int64_t mtime_ns;       /* the same, or as a process on this host has set it since */
-	bool mtime_was_set;
-	int64_t shown_ns;     /* the mtime that stat(2) has shown with the size 0; or 0 */
-	bool has_other_mtime; /* the truncation alone has emptied the file, at another time than that */
-	bool lock_is_lost;     /* its opener has lost a lock, and has released that since */
-	bool was_closed;       /* at least one descriptor */
-	bool capability_asked; /* see truncation_answers_capability() */
-	pid_t newest_pid;      /* at open(2); only later processes can have inherited the file */
-	uint32_t n_similar;    /* file_count_similar(), less the files closed since */
-	struct {               /* the lock under which the file was opened; see struct held_lock */
-		bool exists, bytes, has_survived;
-		uint64_t owner;
-	} lock;
+	int64_t mtime_ns;       /* the same */
+	int64_t shown_ns;       /* the mtime that stat(2) has shown with the size 0; or 0 */
+	bool lock_is_lost;      /* its opener has lost a lock, and has released that since */
+	bool capability_asked;  /* see truncation_answers_capability() */
+	/* While it is pending; see truncation_order.h: */
+	uint64_t opened_ms;   /* 0: before a handover */
+	uint64_t deadline_ms; /* 0: not set yet */
+	unsigned n_idle;      /* so many checks in a row have found that no write is to be expected */
+	uint64_t idle_ms;     /* when the last of them was */
+	uint64_t cpu_ns;      /* for mount_processes.has_handled_reply() */
+	bool is_due;
+	struct file *prev, *next; /* in mount.truncations.pending */
 };
 
 /* The source of a copy; see ops_range.c. */
@@ -56,11 +56,13 @@ struct file {
 	const struct held_lock *fenced_by; /* see fencing_mark_files(); NULL: none */
 	struct truncation truncation;
 	struct reading reading;
+	bool was_read; /* by read(2) or one of its relatives */
 	struct read_ahead read_ahead;
 	struct copying copying;
 	struct file_command command;
 	bool is_released;         /* by the kernel; only the truncation or an unlock is left to do */
 	struct buf text;          /* of a file or directory in .raft/; or see listing_cookie() */
+	uint64_t text_ino;        /* the file in .raft/ that has this text; otherwise 0 */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */
 	uint64_t directory;       /* its inode, if the file is in mount.directories; otherwise 0 */
 	bool was_listed;          /* the kernel has sent a READDIR */
@@ -113,14 +115,5 @@ bool file_looks_alike(const struct file *f, const struct file *other);
 enum process_answer file_has_lookalike_in(const struct mount *m, const struct file *f, pid_t tid);
 /* Whether thread `tid` has a descriptor of `f`. */
 enum process_answer file_is_held_by(const struct mount *m, const struct file *f, pid_t tid);
-/* During open(2): how many open files the caller already has that look like `f` in /proc. */
-unsigned file_count_similar(const struct mount *m, const struct file *f);
-/* Thread `tid` has closed a descriptor of `closed`, perhaps by dup2(2). If that was its last one, lower `n_similar` in
- * the files that it has opened later. */
-void file_recount_similar(const struct mount *m, const struct file *closed, pid_t tid);
-/* Whether any process has a descriptor of `f` after `tid` has closed its own. `newest_pid`: the newest thread at
- * the time of open(2). */
-enum process_answer file_is_held_after_close(const struct mount *m, const struct file *f, pid_t tid,
-                                             pid_t newest_pid);
 
 #endif

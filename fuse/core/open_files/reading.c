@@ -2,14 +2,12 @@
 #include "reading.h"
 
 #include <string.h>
+#include "sized_reads.h"
 #include "../../../src/base/log.h"
 
 /* A file of up to this size is always fetched whole. That costs less than asking /proc whether the
  * caller uses pread(2). */
 #define CHEAP_BYTES 65536u
-/* For this long after a file was fetched, a read at its end gets end of file, even if the file has grown. This limit
- * applies only if /proc hides the caller; see needs_current(). */
-#define END_KEPT_MS 100u
 
 void reading_end(struct mount *m, struct reading *r)
 {
@@ -26,40 +24,25 @@ void reading_note_lock(struct mount *m, pid_t tid)
 
 /* Whether the calling thread has locked any file of this mount since it began to read this one. The thread then gets
  * the latest version. Another thread's lock has that effect only if both threads use the same descriptor. */
-static bool has_locked_since(const struct read_call *c)
+static bool has_locked_since(const struct read_call *c, uint64_t locks_seq)
 {
 	const struct last_lock *l = &c->mount->lockers[(unsigned)c->tid % MOUNT_LOCKERS];
 
-	return l->pid == c->tid && l->seq > c->reading->locks_seq;
+	return l->pid == c->tid && l->seq > locks_seq;
 }
 
-static enum process_answer reads_at_offset(const struct read_call *c)
-{
-	return c->mount->shell->processes->reads_at_offset(c->mount, c->tid, c->ino);
-}
-
-/* Whether this read must get the current version of the file, although it starts where the previous read ended. A
- * pread(2) must.
- *
- * If /proc hides the caller, assume a pread(2). The exception is a read at the end of a version that was just fetched.
- * cat(1) must get end of file there, and not the tail of a longer version. */
+/* Whether the call is certainly a pread(2), or one of its relatives. */
 static bool needs_current(const struct read_call *c)
 {
-	const enum process_answer answer = reads_at_offset(c);
-
-	if (answer != PROCESS_UNKNOWN)
-		return answer == PROCESS_YES;
-	return c->offset < c->reading->bytes.len ||
-	       mount_now_ms(c->mount) - c->reading->fetched_ms > END_KEPT_MS;
+	return c->mount->shell->processes->reads_at_offset(c->mount, c->tid, c->ino) == PROCESS_YES;
 }
 
 static bool continues(const struct read_call *c)
 {
 	const struct reading *r = c->reading;
 
-	return r->version != 0 && c->offset > 0 && c->offset <= r->next &&
-	       (c->offset == r->next || r->bytes.data[c->offset - 1] == '\n') &&
-	       !has_locked_since(c);
+	return r->version != 0 && c->offset > r->start && c->offset <= r->next &&
+	       !has_locked_since(c, r->locks_seq);
 }
 
 /* Returns the range that the read(2) asks for, cut out of `data`, which holds the file from offset 0. */
@@ -77,6 +60,7 @@ static enum read_step reply_with_kept(const struct read_call *c, struct read_rep
 
 	rfs_check(r->version != 0 && c->offset <= r->bytes.len);
 	*reply = part_of(c, r->bytes.data, r->bytes.len);
+	r->start = c->offset;
 	r->next = c->offset + reply->len;
 	if (reply->len == 0)
 		reading_end(c->mount, r);
@@ -95,28 +79,27 @@ static void warn_of_limit(pid_t tid)
 		        (int)tid, READING_TOTAL_BYTES_MAX >> 20);
 }
 
+static void keep_version(const struct read_call *c, uint64_t version, const void *bytes, size_t len)
+{
+	*c->reading = (struct reading){.version = version, .locks_seq = c->locks_seq};
+	buf_put(&c->reading->bytes, bytes, len);
+	c->mount->reading_bytes += len;
+}
+
 /* Reply from `res`, which holds the file from offset 0. If it holds the whole file, keep it for the following reads. */
 static enum read_step reply_with_new(const struct read_call *c, const struct fs_result *res,
                                      struct read_reply *reply)
 {
-	struct reading *r = c->reading;
-	struct mount *m = c->mount;
-
-	reading_end(m, r);
+	reading_end(c->mount, c->reading);
 	*reply = part_of(c, res->data, res->data_len);
-	if (reply->len == 0 || res->data_len != res->attr.size)
+	if (!c->may_keep || reply->len == 0 || res->data_len != res->attr.size)
 		return READ_REPLY;
-	if (m->reading_bytes + res->data_len > READING_TOTAL_BYTES_MAX) {
+	if (c->mount->reading_bytes + res->data_len > READING_TOTAL_BYTES_MAX) {
 		warn_of_limit(c->tid);
-	} else {
-		*r = (struct reading){.version = res->attr.version,
-		                      .next = c->offset + reply->len,
-		                      .locks_seq = c->locks_seq,
-		                      .fetched_ms = mount_now_ms(m)};
-		buf_put(&r->bytes, res->data, res->data_len);
-		m->reading_bytes += res->data_len;
+		return READ_REPLY;
 	}
-	return READ_REPLY;
+	keep_version(c, res->attr.version, res->data, res->data_len);
+	return reply_with_kept(c, reply);
 }
 
 /* Whether the mount should fetch the whole file for this read, so that the following reads get the same
@@ -125,11 +108,13 @@ static bool needs_whole(const struct read_call *c, uint64_t file_size)
 {
 	return c->offset == 0 && file_size <= FS_READ_BYTES_MAX &&
 	       (file_size <= CHEAP_BYTES || file_size <= c->size ||
-	        reads_at_offset(c) == PROCESS_NO);
+	        (c->may_keep && !needs_current(c)));
 }
 
 enum read_step reading_begin(const struct read_call *c, uint64_t file_size)
 {
+	if (c->sized != NULL && c->offset == 0)
+		return READ_WHOLE;
 	if (c->reading->is_outdated && continues(c) && !needs_current(c))
 		return READ_CHECK;
 	if (continues(c) && c->reading->bytes.len > CHEAP_BYTES && !c->reading->is_outdated)
@@ -149,8 +134,7 @@ static enum read_step take_part(const struct read_call *c, const struct fs_resul
 		return reply_with_kept(c, reply);
 	if (continues(c) ? !needs_current(c) : needs_whole(c, res->attr.size))
 		return READ_WHOLE;
-	if (c->offset == 0)
-		reading_end(c->mount, c->reading);
+	reading_end(c->mount, c->reading);
 	*reply = (struct read_reply){res->data, res->data_len < c->size ? res->data_len : c->size};
 	return READ_REPLY;
 }
@@ -162,9 +146,25 @@ static bool has_same_beginning(const struct read_call *c, const struct fs_result
 	       memcmp(res->data, c->reading->bytes.data, c->offset) == 0;
 }
 
+/* Whether the program would take the beginning of the version in `res` for a whole value. */
+static bool would_cut_off(const struct read_call *c, const struct fs_result *res)
+{
+	const struct sized_version *v = c->sized;
+
+	return v != NULL && c->offset == 0 && res->data_len > v->size &&
+	       memcmp(res->data, v->bytes, v->size) != 0 && !has_locked_since(c, v->locks_seq) &&
+	       !needs_current(c);
+}
+
 static enum read_step take_whole(const struct read_call *c, const struct fs_result *res,
                                  struct read_reply *reply)
 {
+	if (would_cut_off(c, res)) {
+		reading_end(c->mount, c->reading);
+		keep_version(c, c->sized->version, c->sized->bytes, c->sized->size);
+		c->reading->is_outdated = true;
+		return reply_with_kept(c, reply);
+	}
 	if (continues(c) && !has_same_beginning(c, res)) {
 		c->reading->is_outdated = true;
 		return reply_with_kept(c, reply);

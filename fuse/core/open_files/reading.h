@@ -1,12 +1,13 @@
-/* A program that reads a file from its start to its end gets one version, whatever its buffer size.
+/* A program that reads a read-only file from its start to its end gets one version, whatever its buffer size.
  *
- * A read at offset 0 fetches the whole file, up to FS_READ_BYTES_MAX, and the open file keeps it. A read
- * that continues the previous one still asks the cluster. If the file has changed:
+ * A read at offset 0 fetches the whole file, up to FS_READ_BYTES_MAX, and the open file keeps it. A read *continues* the
+ * previous one if it begins after the start of that, and not beyond its end: a shell's `read` seeks back to the end of its
+ * line. Such a read still asks the cluster. If the file has changed:
  *   - If the new version begins with the bytes that were read so far, as for `tail -f`, continue with
  *     it.
  *   - Otherwise serve the kept version, including its end. Reads after that are current again.
- * pread(2), reads after a lock was taken, and reads after a change through the same open file always get
- * the new version. A shell's `read` seeks back to the start of a line, which also counts as continuing.
+ * All other reads get the new version, and so do reads after a lock. So does pread(2), unless /proc hides its caller.
+ * For a sized read (sized_reads.h), the kept version is the one whose size the program has got.
  *
  * These functions only decide. ops_read.c sends the requests. */
 #ifndef RFS_FUSE_READING_H
@@ -21,12 +22,10 @@
 struct reading {
 	uint64_t version; /* version of the file in `bytes`; 0: nothing is kept */
 	struct buf bytes;
-	uint64_t next; /* offset after the last read */
+	uint64_t start, next; /* the offsets of the last read, and after it */
 	/* mount->locks_seq counts the locks that threads have taken. This is its value at the time when `bytes` was
 	 * fetched. A thread that has taken a lock since then must get the current version of the file. */
 	uint64_t locks_seq;
-	/* When the file was fetched, or 0 if an earlier raftfs process fetched it. */
-	uint64_t fetched_ms;
 	bool is_outdated;
 };
 
@@ -39,6 +38,8 @@ struct read_call {
 	/* The value of mount->locks_seq when the current request to the cluster was started. It is saved because the
 	 * reply to a later lock request can arrive before the reply to this read. */
 	uint64_t locks_seq;
+	bool may_keep;                     /* the file is open read-only */
+	const struct sized_version *sized; /* see sized_reads_find() */
 };
 
 enum read_step {

@@ -4,7 +4,7 @@
 #include <fcntl.h>
 #include "../caches/pages.h"
 #include "../locks/fencing.h"
-#include "../open_files/handle.h"
+#include "../locks/truncation.h"
 #include "../requests/request.h"
 
 /* ---- before an unlock ---- */
@@ -70,7 +70,7 @@ static void attributes_done(struct request *r, const struct fs_result *res)
 {
 	struct request_args next = r->args;
 
-	if (res->err != 0 || r->args.file->truncation.state == TRUNCATION_PENDING) {
+	if (res->err != 0 || truncation_is_pending(r->inode)) {
 		request_reply_code(r, 0);
 		return;
 	}

@@ -24,6 +24,8 @@
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../locks/truncation.h"
+#include "../locks/truncation_order.h"
+#include "../open_files/sized_reads.h"
 #include "../dot_raft/virtual.h"
 #include "../caches/write_back.h"
 #include "../open_files/writing.h"
@@ -43,6 +45,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 
 	if ((flags & O_TRUNC) != 0) {
 		truncation_begin(m, f, attr);
+		truncation_order_watch(m);
 		pages_note_truncated(f->inode);
 	} else if (f->inode->files == f) {
 		f->inode->kernel_size = attr->size;
@@ -54,6 +57,8 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	if (opens_for_change(flags))
 		commands_note_open(m, f);
 	writing_note_open(m, f);
+	entries_note_open(m, f->pid, attr->ino);
+	sized_reads_note_open(m, f, attr);
 	file_fill_reply(m, f, NULL, &reply);
 	if (send_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
 		file_release(m, f);
@@ -179,8 +184,10 @@ static void end_file(struct mount *m, struct file *f)
 	if (i->truncation != NULL && i->truncation->args.file == f)
 		i->truncation->args.file = NULL;
 	reading_end(m, &f->reading);
-	if (i->files == NULL)
+	if (i->files == NULL) {
 		pages_end(m, i);
+		sized_reads_end(m, i);
+	}
 	if (i->files == NULL && i->may_be_owned) {
 		i->may_be_owned = false;
 		file_remove_owned(m, i->ino, i->owning_uid);
@@ -215,8 +222,7 @@ static bool begin_write_back(struct mount *m, const struct file *f)
 	return must_wait;
 }
 
-/* close(2) did not truncate if the file seemed to have another descriptor. That must happen before
- * the file's locks end, and so must the write-back of their holder's pages. */
+/* Pending truncations must be applied before the file's locks end, and so must the write-back of their holder's pages. */
 void file_release(struct mount *m, struct file *f)
 {
 	struct request_args a = {
@@ -230,7 +236,8 @@ void file_release(struct mount *m, struct file *f)
 	}
 	f->is_released = true;
 	a.awaits_pages = begin_write_back(m, f);
-	if (f->truncation.state == TRUNCATION_PENDING || a.awaits_pages) {
+	if (f->truncation.state == TRUNCATION_PENDING || a.awaits_pages ||
+	    (f->inode->locks != NULL && m->truncations.pending != NULL)) {
 		a.ino = f->inode->ino;
 		request_start(m, NULL, &a);
 	} else {
@@ -252,6 +259,7 @@ void files_drop_all(struct mount *m)
 			file_free(m, f);
 		}
 		pages_end(m, i);
+		sized_reads_end(m, i);
 		inode_free_if_unused(&m->inodes, i);
 	}
 	while (m->plain_files != NULL)
@@ -371,24 +379,11 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 
 /* ---- flush and fsync ---- */
 
-/* The file is empty, so close(2) succeeds even if the time could not be set. */
-static void time_set_done(struct request *r, const struct fs_result *res)
-{
-	(void)res;
-	lock_end_process(r->mount, request_take(r), r->args.file, r->args.lock_owner, 0);
-}
-
 static void flush_done(struct request *r, const struct fs_result *res)
 {
-	struct request_args next = r->args;
-
 	rfs_check(r->args.kind == REQUEST_CLOSE && request_is_barrier(r));
-	next.done = time_set_done;
-	if (res->err == 0 && truncation_take_time_op(next.file, &next.op))
-		request_start(r->mount, request_take(r), &next);
-	else
-		lock_end_process(r->mount, request_take(r), next.file, next.lock_owner,
-		                 reply_errno_ino(res->err, true));
+	lock_end_process(r->mount, request_take(r), r->args.file, r->args.lock_owner,
+	                 reply_errno_ino(res->err, true));
 }
 
 /* close(2) of one descriptor: first the truncation, then the UNLOCK. After a handover it continues at
@@ -396,10 +391,7 @@ static void flush_done(struct request *r, const struct fs_result *res)
  *
  * The kernel sends FLUSH for each close(2) of a writable file. FOPEN_NOFLUSH would save that request, but the
  * truncation and the UNLOCK would then happen after close(2) has returned. On Debian's kernels, close(2) also waits
- * until another program's write(2) to the file has returned.
- *
- * A program may open a file with O_TRUNC, call fstat(2), and close the file without writing. The file then gets its
- * times from this host's clock, even if another host writes during close(2). */
+ * until another program's write(2) to the file has returned. */
 void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
@@ -416,7 +408,7 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		(void)send_reply_err(req, 0);
 	else if (m->resumed != NULL && m->resumed->op_kind == FS_OP_UNLOCK)
 		lock_end_process(m, req, a.file, a.lock_owner, (int)m->resumed->close_errno);
-	else if (m->resumed == NULL && !truncation_note_close(m, a.file, fuse_req_ctx(req)->pid) &&
+	else if (m->resumed == NULL && !truncation_order_note_close(m, a.file, fuse_req_ctx(req)->pid) &&
 	         !may_have_unwritten_pages(m, a.file))
 		lock_end_process(m, req, a.file, a.lock_owner, 0);
 	else

@@ -18,6 +18,7 @@
 #include "../state/send_reply.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
+#include "../open_files/sized_reads.h"
 #include "../requests/timeouts.h"
 #include "../requests/top_directory.h"
 #include "../locks/truncation.h"
@@ -182,8 +183,7 @@ static void reply_attr(struct request *r, const struct fs_result *res, bool kern
 	}
 	kernel_inodes_update(&m->kernel_inodes, &res->attr);
 	i = inode_find(&m->inodes, res->attr.ino);
-	if (i != NULL && truncation_is_pending_for(i, r->caller))
-		truncation_show(m, i, r->caller, &shown);
+	truncation_show(m, &shown);
 	reply_stat(&st, &m->view, &shown);
 	if (i != NULL)
 		i->kernel_size = (uint64_t)st.st_size;
@@ -204,11 +204,42 @@ static void getattr_done(struct request *r, const struct fs_result *res)
 	if (again.tries++ == 0)
 		again.until_ms = mount_now_ms(m) + PAGES_CHECK_MS_MAX;
 	again.skips_cache = true;
-	if (i == NULL || request_is_stale(r) || truncation_is_pending_for(i, r->caller) ||
+	if (i == NULL || request_is_stale(r) || truncation_is_pending(i) ||
 	    pages_try_growing(m, i, &res->attr) || mount_now_ms(m) >= again.until_ms)
 		reply_attr(r, res, true);
 	else
 		request_start(m, request_take(r), &again);
+}
+
+static struct request_args getattr_args(uint64_t ino)
+{
+	return (struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino}, .done = getattr_done};
+}
+
+/* The attributes may be available although the contents are not. */
+static void size_with_contents_done(struct request *r, const struct fs_result *res)
+{
+	struct inode *i = inode_find(&r->mount->inodes, r->args.op.ino);
+	const struct request_args again = getattr_args(r->args.op.ino);
+	const bool may_retry = res->err != -EINTR && (res->err != RFS_ENOQUORUM || r->mount->stale);
+
+	if (res->err == 0 && sized_reads_are_expected(r->mount, i)) {
+		sized_reads_note(r->mount, i, res);
+		reply_attr(r, res, true);
+	} else if (may_retry) {
+		request_start(r->mount, request_take(r), &again);
+	} else {
+		request_reply_code(r, reply_errno_ino(res->err, false));
+	}
+}
+
+/* The kernel does not say whether a GETATTR is for fstat(2). A call with a path has just looked the file up. */
+static bool may_precede_sized_read(struct mount *m, pid_t tid, uint64_t ino)
+{
+	const struct last_lookup *l = entries_last_lookup(m, tid, ino);
+
+	return sized_reads_are_expected(m, inode_find(&m->inodes, ino)) &&
+	       (tid == 0 || l == NULL || l->is_used || !entries_lookup_is_current(m, l));
 }
 
 /* The host can lose the right to read the top directory, that of subdir= can be missing, and the point of at= can be
@@ -240,22 +271,26 @@ static void root_attr_done(struct request *r, const struct fs_result *res)
 	}
 }
 
-void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *)
 {
 	struct mount *m = mount_of(req);
-	bool is_root = ino == FS_ROOT_INO;
-	const struct request_args a = {
-	        .kind = is_root ? REQUEST_REMEMBERED : REQUEST_ORDINARY,
-	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
-	        .done = is_root ? root_attr_done : getattr_done,
-	        .handles_errors = is_root,
-	};
+	struct request_args a = getattr_args(ino);
 
-	(void)fi;
-	if (virtual_is(ino))
+	if (virtual_is(ino)) {
 		virtual_getattr(m, req, ino);
-	else
-		request_start(m, req, &a);
+		return;
+	}
+	if (ino == FS_ROOT_INO) {
+		a.kind = REQUEST_REMEMBERED;
+		a.done = root_attr_done;
+		a.handles_errors = true;
+	} else if (may_precede_sized_read(m, fuse_req_ctx(req)->pid, ino)) {
+		a.op.kind = FS_OP_READ;
+		a.op.range.size = SIZED_READ_BYTES_MAX;
+		a.done = size_with_contents_done;
+		a.handles_errors = true;
+	}
+	request_start(m, req, &a);
 }
 
 /* The kernel sends ACCESS only if it does not check modes itself. Then only root can enter the

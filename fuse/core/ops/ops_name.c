@@ -18,6 +18,7 @@
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../locks/truncation.h"
+#include "../locks/truncation_order.h"
 #include "../dot_raft/virtual.h"
 #include "../open_files/writing.h"
 #include "../../../src/model/object.h"
@@ -129,8 +130,12 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	commands_note_created(r, f);
 	writing_note_open(m, f);
 	f->inode->kernel_size = res->attr.size;
-	if ((fi.flags & O_TRUNC) != 0 && res->attr.size > 0)
+	if ((fi.flags & O_TRUNC) != 0 && res->attr.size == 0) {
+		truncation_begin_created(f, &res->attr);
+	} else if ((fi.flags & O_TRUNC) != 0) {
 		truncation_begin(m, f, &res->attr);
+		truncation_order_watch(m);
+	}
 	f->uid = fuse_req_ctx(r->req)->uid;
 	if ((r->args.op.flags & FS_F_TMPFILE) != 0)
 		f->inode->kept = f->inode->nameless = true;

@@ -233,12 +233,10 @@ void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
 
 	if (source == NULL)
 		return;
-	/* After EOPNOTSUPP, the kernel copies with read and write requests. If the source file has
-	 * a pending truncation, the first read request sends it. */
+	/* After EOPNOTSUPP, the kernel copies with read and write requests. */
 	if (flags != 0)
 		(void)send_reply_err(req, EINVAL);
 	else if (virtual_is(from) || virtual_is(to) || past_has(mount_of(req), from) ||
-	         source->truncation.state == TRUNCATION_PENDING ||
 	         source->inode->optimistic_locks != NULL)
 		(void)send_reply_err(req, EOPNOTSUPP);
 	else

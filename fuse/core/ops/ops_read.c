@@ -8,6 +8,7 @@
 #include "../locks/locks.h"
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
+#include "../open_files/sized_reads.h"
 #include "../state/reply.h"
 #include "../state/send_reply.h"
 #include "../requests/request.h"
@@ -31,9 +32,17 @@ static void step_done(struct request *r, const struct fs_result *res);
 
 static struct read_call call_of(fuse_req_t req, const struct request_args *a)
 {
-	return (struct read_call){mount_of(req), &a->file->reading, fuse_req_ctx(req)->pid,
-	                          a->offset,     a->size,           a->ino,
-	                          a->locks_seq};
+	struct mount *m = mount_of(req);
+
+	return (struct read_call){.mount = m,
+	                          .reading = &a->file->reading,
+	                          .tid = fuse_req_ctx(req)->pid,
+	                          .offset = a->offset,
+	                          .size = a->size,
+	                          .ino = a->ino,
+	                          .locks_seq = a->locks_seq,
+	                          .may_keep = (a->file->flags & O_ACCMODE) == O_RDONLY,
+	                          .sized = sized_reads_find(m, a->file, a->size)};
 }
 
 /* Returns how many bytes to fetch for the range that a read(2) asks for. Only a read of a read-only file lets other
@@ -74,6 +83,7 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 {
 	if (step == READ_REPLY) {
 		rfs_check(reply->len <= a.size);
+		a.file->was_read = true;
 		(void)send_reply_buf(req, reply->data, reply->len);
 		return;
 	}
@@ -245,10 +255,12 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse
 
 	if (a.file == NULL)
 		return;
-	c = call_of(req, &a);
 	if (virtual_is(ino)) {
-		virtual_read(req, size, off, a.file);
-	} else if (fi->lock_owner != 0 && past_has(c.mount, ino)) {
+		virtual_read(req, size, off, a.file, fi->lock_owner == 0);
+		return;
+	}
+	c = call_of(req, &a);
+	if (fi->lock_owner != 0 && past_has(c.mount, ino)) {
 		/* The open file keeps no copy of an old version (reading.h). That version never changes, and it must
 		 * become unreadable as soon as `raftctl destroy` erases it. */
 		a.op = read_op(ino, a.offset, size);

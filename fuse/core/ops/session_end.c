@@ -30,17 +30,6 @@ static bool next_as_unlock(const struct mount *m, struct reader *kept, struct fs
 	return true;
 }
 
-static void note_survivor(struct mount *m, const struct fs_op *op)
-{
-	const struct inode *i = inode_find(&m->inodes, op->ino);
-	struct held_lock *l = find_granted(m, op);
-
-	if (l != NULL)
-		l->has_survived = true;
-	for (struct file *f = i != NULL ? i->files : NULL; f != NULL; f = f->next)
-		f->truncation.lock.has_survived |= locks_ends_lock_of_truncation(op, f);
-}
-
 void session_end_note_resumed(struct mount *m, struct reader kept)
 {
 	struct reader again = kept;
@@ -48,8 +37,12 @@ void session_end_note_resumed(struct mount *m, struct reader kept)
 
 	if (m->closing)
 		return;
-	while (next_as_unlock(m, &kept, &op))
-		note_survivor(m, &op);
+	while (next_as_unlock(m, &kept, &op)) {
+		struct held_lock *l = find_granted(m, &op);
+
+		if (l != NULL)
+			l->has_survived = true;
+	}
 	locks_lose_all(m);
 	/* Release the locks that no program knows of, before any request for them is sent again. */
 	while (next_as_unlock(m, &again, &op))

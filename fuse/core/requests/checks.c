@@ -77,11 +77,15 @@ static void give_up(struct request *r, int code)
 	request_fail(r, is_open ? RFS_EUNKNOWN : code);
 }
 
-/* The client ends a request that was sent. One that waits for a truncation or for changes ends with those. */
+/* The client ends a request that was sent. One that waits for the changes of its inode ends with those. */
 static bool is_overdue_in_queue(struct request *r)
 {
-	return r->waits_for != WAIT_NONE && r->waits_for != WAIT_TRUNCATION &&
-	       r->waits_for != WAIT_CHANGES && timeouts_is_overdue(r);
+	const bool follows_truncation = r->waits_for == WAIT_TRUNCATION && r->inode != NULL &&
+	                                r->inode->truncation != NULL &&
+	                                r->inode->truncation->args.file == r->args.file;
+
+	return r->waits_for != WAIT_NONE && r->waits_for != WAIT_CHANGES && !follows_truncation &&
+	       timeouts_is_overdue(r);
 }
 
 static bool is_stopping_unreported(const struct request *r, uint64_t now)

@@ -96,7 +96,7 @@ static struct request **queue_of(const struct request *r)
 	case WAIT_WRITE_BACK: return &r->mount->pages.waiters;
 	case WAIT_DIRECTORY_LOCK: return &r->mount->directories.waiters;
 	case WAIT_INODE: return &r->inode->waiters;
-	case WAIT_TRUNCATION: return &r->inode->truncation_waiters;
+	case WAIT_TRUNCATION: return &r->mount->truncations.waiters;
 	case WAIT_CHANGES:
 	case WAIT_PAUSE:
 	case WAIT_NONE: break;

@@ -27,6 +27,7 @@
 #include "timeouts.h"
 #include "top_directory.h"
 #include "../locks/truncation.h"
+#include "../locks/truncation_order.h"
 #include "usage.h"
 #include "../open_files/writing.h"
 #include "../../../src/base/mem.h"
@@ -100,27 +101,19 @@ void requests_resume_queue(struct mount *m, struct request **queue)
 		request_resume(r);
 }
 
-/* A truncation of inode `i` has ended with `code`. Continue the requests that waited for it, until
- * one of them truncates the inode again. `was_alone`: the mount sent the truncation only because of
- * these requests, and if it failed, they fail with the same code. But a lost lock concerns only the
- * requests of the open file `f`. An UNLOCK of the mount itself must be sent in any case. So must
- * every UNLOCK after a refusal. */
-static void resume_after_truncation(struct inode *i, const struct file *f, int code, bool was_alone)
+/* The truncation of the open file `handle`, which was sent alone, has failed. */
+static void fail_waiters_of_truncation(struct mount *m, uint64_t handle, int code)
 {
-	struct request *r;
+	struct request *r = m->truncations.waiters;
+	const struct file *f;
 
-	rfs_check(i->n_users > 0);
-	while (i->truncation == NULL && (r = i->truncation_waiters) != NULL && !r->mount->closing) {
-		const bool fails =
-		        was_alone && code != 0 && !locks_is_own_unlock(r) &&
-		        (code != -ESTALE || r->args.file == f) &&
-		        (code != -EACCES || r->args.op.kind != FS_OP_UNLOCK);
-
-		if (fails) {
+	while (r != NULL && (f = file_find(m, handle)) != NULL) {
+		if (truncation_order_shares_failure(r, f)) {
 			r->loss = LOSS_OF_TRUNCATION;
 			request_fail(r, code);
+			r = m->truncations.waiters;
 		} else {
-			request_resume(r);
+			r = r->wait_next;
 		}
 	}
 }
@@ -159,7 +152,7 @@ static void leave_lists(struct request *r)
 		return;
 	if (r->listed_in != NULL)
 		DL_DELETE2(*r->listed_in, r, list_prev, list_next);
-	if (r->truncates == TRUNCATES_ITSELF)
+	if (r->truncates)
 		r->inode->truncation = NULL;
 }
 
@@ -177,8 +170,8 @@ void request_end(struct request *r, const struct fs_result *res)
 	struct mount *m = r->mount;
 	struct inode *i = r->inode;
 	struct file *f = r->args.file;
-	const bool truncates = r->truncates == TRUNCATES_ITSELF;
-	const bool was_alone = r->args.kind == REQUEST_TRUNCATION;
+	const bool may_end_truncation = fs_op_changes_contents(&r->args.op) || request_is_barrier(r);
+	const uint64_t truncated = r->args.kind == REQUEST_TRUNCATION && f != NULL ? f->handle : 0;
 	const bool was_acknowledged = r->args.is_acknowledged;
 	struct fs_result shown = *res;
 	int code;
@@ -210,8 +203,7 @@ void request_end(struct request *r, const struct fs_result *res)
 		usage_note_end(r, &shown);
 	if (i != NULL)
 		truncation_note_end(r, &shown);
-	if (f != NULL &&
-	    (fs_op_changes_contents(&r->args.op) || (code == -EACCES && !r->is_change)))
+	if (f != NULL && code == -EACCES && !r->is_change)
 		reading_end(m, &f->reading);
 	if (shown.has_attr)
 		view_attr(&m->view, &shown.attr);
@@ -227,8 +219,10 @@ void request_end(struct request *r, const struct fs_result *res)
 	writing_note_end(r, res);
 	request_free(r);
 	if (i != NULL) {
-		if (truncates)
-			resume_after_truncation(i, f, code, was_alone);
+		if (truncated != 0 && code != 0)
+			fail_waiters_of_truncation(m, truncated, code);
+		if (may_end_truncation)
+			requests_resume_queue(m, &m->truncations.waiters);
 		end_fsyncs(i);
 		requests_resume_queue(m, &i->waiters);
 		rfs_check(i->n_users > 0);
@@ -512,13 +506,21 @@ static void start_truncation(struct mount *m, struct file *f)
 {
 	const struct request_args a = {
 	        .kind = REQUEST_TRUNCATION,
-	        .op = truncation_op(f),
+	        .op = truncation_op(m, f),
 	        .file = f,
 	        .ino = f->inode->ino,
 	};
 
-	rfs_check(f->inode->truncation == NULL); /* an inode has one truncation under way at a time */
 	request_start(m, NULL, &a);
+}
+
+void requests_send_due_truncations(struct mount *m)
+{
+	struct file *f;
+
+	truncation_order_check(m);
+	while (!m->closing && (f = truncation_order_take_due(m)) != NULL)
+		start_truncation(m, f);
 }
 
 static bool waits_for_probe(const struct request *r)
@@ -559,11 +561,12 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 	if ((locks_must_wait(r) || owned_must_wait(r) || waits_for_probe(r)) &&
 	    (op->kind == FS_OP_NONE || stale_reads_route(r) != AVAILABLE_REFUSE)) {
 		progress_wait(r, op, WAIT_INODE);
-	} else if (r->inode != NULL && truncation_must_wait(r, op, &truncate_first)) {
+	} else if (truncation_order_holds_back(r, &truncate_first)) {
 		progress_wait(r, op, WAIT_TRUNCATION);
 		if (truncate_first != NULL)
 			start_truncation(r->mount, truncate_first);
 	} else if (op->kind != FS_OP_NONE) {
+		truncation_add_to_op(r, op);
 		send_request(r, op);
 	} else if (r->args.kind == REQUEST_FSYNC && r->inode != NULL && r->inode->changes != r) {
 		progress_wait(r, op, WAIT_CHANGES);
@@ -638,8 +641,7 @@ struct saved_request request_describe(const struct request *r)
 	        .change = progress_has_sent_change(r) ? client_change_number(progress_of(r)->sent) : 0,
 	        .uid = r->uid,
 	        .interrupted = r->interrupted,
-	        .truncates = r->truncates == TRUNCATES_ITSELF,
-	        .needs_truncation = r->truncates != TRUNCATES_NOTHING,
+	        .truncates = r->truncates,
 	        .unlocked_at = r->unlocked_at,
 	        .command = r->command,
 	        .extends_command = r->extends_command,
@@ -675,11 +677,8 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 	if (needs_fence(r))
 		client_bind_to_session(sent);
 	r->unlocked_at = s->unlocked_at;
-	r->truncates = s->needs_truncation ? TRUNCATES_BEFORE : TRUNCATES_NOTHING;
-	if (s->truncates && r->inode != NULL) {
-		r->truncates = TRUNCATES_ITSELF;
-		r->inode->truncation = r;
-	}
+	if (s->truncates && r->inode != NULL && !r->truncates)
+		truncation_note_sending(r);
 	return true;
 }
 
@@ -708,7 +707,7 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	m->resumed = NULL;
 	if (req != NULL && m->closing) {
 		if (a->file != NULL && fs_op_changes_contents(&op))
-			truncation_fail(a->file);
+			truncation_fail(m, a->file);
 		(void)send_reply_err(req, ENOTCONN);
 		return;
 	}
@@ -727,6 +726,8 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		r->inode = inode_find(&m->inodes, a->ino != 0 ? a->ino : a->op.ino);
 	if (r->inode != NULL)
 		r->inode->n_users++; /* until the request has ended */
+	if (a->kind == REQUEST_TRUNCATION)
+		truncation_note_sending(r);
 	if (r->inode != NULL && req != NULL && op.kind == FS_OP_LOCK)
 		requester_adopt_files(req, r->inode);
 	progress_of(r)->needs_name = can_need_name(r) && (r->inode == NULL || !(r->inode->kept || r->inode->has_no_name));
@@ -741,4 +742,6 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		progress_wait(r, &op, WAIT_PAUSE);
 	else if (saved == NULL || !continue_saved_request(r, saved))
 		send_or_wait(r, &op);
+	if (req != NULL && fs_op_changes_contents(&op)) /* it may be the write that others wait for */
+		requests_resume_queue(m, &m->truncations.waiters);
 }

@@ -23,6 +23,8 @@ void request_resume(struct request *r);
 void requests_resume_queue(struct mount *m, struct request **queue);
 /* Let each request that waits in the queue of an inode check again whether it must wait. */
 void requests_resume_waiters(struct mount *m);
+/* Call this when MOUNT_TIMER_TRUNCATIONS expires. */
+void requests_send_due_truncations(struct mount *m);
 
 /* Describe `r` for the next process of the mount. The caller adds its message or its operation. */
 struct saved_request request_describe(const struct request *r);

@@ -122,7 +122,7 @@ void inode_put_path(const struct inode_table *t, const char *subdir, uint64_t in
 void inode_free_if_unused(struct inode_table *t, struct inode *i)
 {
 	if (i->n_users > 0 || i->files != NULL || i->truncation != NULL ||
-	    i->truncation_waiters != NULL || i->changes != NULL || i->lock_requests != NULL ||
+	    i->changes != NULL || i->lock_requests != NULL ||
 	    i->waiters != NULL || i->locks != NULL)
 		return;
 	/* Pages and optimistic locks end with the inode's last open file. */

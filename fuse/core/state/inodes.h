@@ -49,8 +49,8 @@ struct inode {
 	uint64_t broken_index;   /* of the last LOCK_BREAK that has hit this mount's locks; or 0 */
 	struct request *truncation; /* the unanswered request that truncates the inode */
 	struct optimistic_lock *optimistic_locks;
+	struct sized_version *sized_versions; /* see sized_reads.h */
 	/* Requests, in order of arrival: */
-	struct request *truncation_waiters; /* wait until `truncation` has ended */
 	struct request *lock_requests;      /* LOCK and UNLOCK that have not ended */
 	struct request *waiters;            /* requests blocked by others; see locks.h, owned.h */
 	struct request *changes;            /* changes and fsyncs that have not ended */

@@ -66,6 +66,7 @@ struct last_lookup {
 	uint64_t at_ms;
 	struct fs_attr attr;
 	bool is_removed; /* this mount has removed the inode since; see owned.h */
+	bool is_used;    /* the thread has opened the inode since */
 };
 
 /* The file that a thread's open(2) has found, before the kernel repeats the call. */
@@ -138,6 +139,13 @@ struct kernel_cache {
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
 };
 
+/* See locks/truncation.h. */
+struct truncations {
+	struct file *pending;    /* the oldest first */
+	struct request *waiters; /* see WAIT_TRUNCATION */
+	uint64_t check_at_ms;    /* while MOUNT_TIMER_TRUNCATIONS is set */
+};
+
 /* See lost_inodes.h. */
 struct lost_inodes {
 	bool has_root;      /* the inode of the mounted directory must be looked up again */
@@ -195,6 +203,7 @@ struct mount {
 	struct lost_inodes lost;
 	struct in_use in_use;
 	struct writing writing;
+	struct truncations truncations;
 
 	struct inode_table inodes;
 	struct file *plain_files; /* open directories, and open files of .raft/ */

@@ -24,7 +24,7 @@ enum request_kind {
 	REQUEST_WRITE_BACK,
 	/* The kernel reads pages for its cache. This waits while mount_pages.all_revoked_ms is set. */
 	REQUEST_PAGES,
-	/* The mount itself truncates `file`, because other requests wait for this. */
+	/* The mount sends the truncation of `file` alone; see truncation_order.h. */
 	REQUEST_TRUNCATION,
 	/* Like an ordinary request, but .raft/last_error does not report its failure. */
 	REQUEST_QUIET,
@@ -86,7 +86,7 @@ enum request_wait {
 	WAIT_WRITE_BACK,     /* see requests/acknowledged.h, and request_args.awaits_pages */
 	WAIT_DIRECTORY_LOCK, /* see directory_locks.h */
 	WAIT_INODE,      /* for other requests of the inode (locks.h, owned.h), or for pages.h */
-	WAIT_TRUNCATION, /* see truncation.h */
+	WAIT_TRUNCATION, /* see truncation_order.h */
 	WAIT_CHANGES,    /* fsync(2) waits for the earlier changes of its inode */
 	WAIT_PAUSE,      /* see request_args.pause_ms */
 };
@@ -96,13 +96,6 @@ enum request_source {
 	SOURCE_CLUSTER,
 	SOURCE_CACHE, /* the client's cache, which is current */
 	SOURCE_STALE, /* with read=available: the node or the saved copy on this host */
-};
-
-/* The part of a request in the pending truncation of args.file (truncation.h). */
-enum truncation_part {
-	TRUNCATES_NOTHING,
-	TRUNCATES_BEFORE, /* another request truncates the file first */
-	TRUNCATES_ITSELF,
 };
 
 /* The loss that occurred while a request was unanswered. */
@@ -127,11 +120,11 @@ struct request {
 	bool own;         /* sent by the mount itself, without a caller */
 	bool is_change;   /* it changes the cluster's state */
 	bool interrupted; /* a signal has reached the caller */
+	bool truncates;   /* it is inode->truncation */
 
 	enum request_wait waits_for;
 	enum request_source source;
 	enum request_loss loss;
-	enum truncation_part truncates;
 	uint64_t unlocked_at; /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
 	struct command_ref command;
 	bool extends_command; /* see commands_note_end() */
@@ -165,7 +158,7 @@ struct saved_request {
 	uint64_t change; /* client_change_number(); 0: the request has sent no change */
 	uid_t uid;
 	bool interrupted;
-	bool truncates, needs_truncation;
+	bool truncates;
 	uint64_t unlocked_at;
 	struct command_ref command;
 	bool extends_command;

@@ -35,7 +35,7 @@ static void repeat_change(struct contents *contents, const struct fs_op *op,
 {
 	const struct fs_str written = {op->write.data, op->write.data_len};
 
-	if ((op->flags & (FS_F_TRUNC | FS_F_DEFERRED)) != 0)
+	if ((op->flags & (FS_F_TRUNC | FS_F_DEFERRED)) != 0 || op->emptying.flags != 0)
 		contents_clear(contents);
 	contents_truncate(contents, res->attr.size);
 	if (op->kind != FS_OP_WRITE)

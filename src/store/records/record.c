@@ -200,6 +200,8 @@ static const struct {
 	NUMBER(source.user),
 	NUMBER(has_new_names),
 	NUMBER(write_locked_at),
+	NUMBER(overwritten_at),
+	NUMBER(truncated_at),
 };
 /* clang-format on */
 #define INODE_NUMBERS ((unsigned)(sizeof(inode_numbers) / sizeof(inode_numbers[0])))
@@ -217,6 +219,17 @@ static inline void xor_usual_values(struct store_inode *n)
 	n->content ^= n->attr.ino;
 }
 
+/* A log index that is 0, or usually near the inode's version. */
+static inline uint64_t pack_index(uint64_t index, uint64_t version)
+{
+	return index != 0 ? (index ^ version) + 1 : 0;
+}
+
+static inline uint64_t unpack_index(uint64_t packed, uint64_t version)
+{
+	return packed != 0 ? (packed - 1) ^ version : 0;
+}
+
 void record_put_inode(struct buf *b, const struct store_inode *n)
 {
 	struct store_inode stored;
@@ -224,7 +237,9 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 
 	memcpy(&stored, n, offsetof(struct store_inode, data));
 	xor_usual_values(&stored);
-	stored.rewritten_at = n->rewritten_at != 0 ? (n->rewritten_at ^ n->attr.version) + 1 : 0;
+	stored.rewritten_at = pack_index(n->rewritten_at, n->attr.version);
+	stored.overwritten_at = pack_index(n->overwritten_at, n->attr.version);
+	stored.truncated_at = pack_index(n->truncated_at, n->attr.version);
 #pragma GCC unroll 64
 	for (unsigned i = 0; i < INODE_NUMBERS; i++) {
 		const void *from = (const char *)&stored + inode_numbers[i].at;
@@ -257,7 +272,9 @@ static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_
 		}
 	}
 	xor_usual_values(n);
-	n->rewritten_at = n->rewritten_at != 0 ? (n->rewritten_at - 1) ^ n->attr.version : 0;
+	n->rewritten_at = unpack_index(n->rewritten_at, n->attr.version);
+	n->overwritten_at = unpack_index(n->overwritten_at, n->attr.version);
+	n->truncated_at = unpack_index(n->truncated_at, n->attr.version);
 	return fits && n->new_spelling <= ETCD_NO_KEY && (uint8_t)n->vacated < ETCD_NO_KEY;
 }
 

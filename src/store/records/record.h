@@ -149,6 +149,8 @@ struct store_inode {
 	/* Log index of the last change of the content other than an append; 0: none is known. For a
 	 * directory: of its last change other than adding or removing a name. */
 	uint64_t rewritten_at;
+	/* Log indexes of the last overwrite (see FS_EMPTY_OVERWRITES), and of the last other truncation; 0: none is known. */
+	uint64_t overwritten_at, truncated_at;
 	uint64_t mapped_by;     /* the session whose last lock of bytes had FS_F_MAPPED; 0: none */
 	uint64_t write_locked_at; /* log index of the last grant of an exclusive lock of bytes; 0: none is known */
 	uint64_t expires_ns;    /* when the file expires, on the steady clock; 0: never */

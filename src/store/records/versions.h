@@ -115,6 +115,8 @@ enum store_feature {
 	/* In earlier protocol versions, a session does not record the breaks of its locks. And a suspended session
 	 * loses all its locks of a file if the file changes, or if another session takes one of them. */
 	FEATURE_FENCES = FS_VERSION_2_0,
+	/* In earlier protocol versions, an inode does not record when it was last truncated or overwritten. */
+	FEATURE_TRUNCATED_AT = FS_VERSION_2_0,
 };
 
 #endif

@@ -17,6 +17,7 @@
 #include "../../lifetime/load.h"
 #include "../../lifetime/orphan.h"
 #include "op_path.h"
+#include "emptying.h"
 
 void store_step_set_rights(struct store *s, const struct file_step *t, struct store_inode *n)
 {
@@ -105,6 +106,7 @@ static int import_in_place(struct store *s, const struct file_step *t, struct st
 		return rc;
 	if (S_ISREG(t->mode)) {
 		store_value_begin(s, n);
+		store_note_overwrite(s, n);
 		store_file_resize(s, n, 0);
 		store_file_write(s, n, 0, t->data.p, t->data.len);
 	}

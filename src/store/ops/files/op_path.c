@@ -18,6 +18,7 @@
 #include "../../keys/table.h"
 #include "../../lifetime/load.h"
 #include "../common/zone_move.h"
+#include "emptying.h"
 
 #define MODE_FILE 0644u
 #define MODE_DIR  0755u
@@ -68,6 +69,7 @@ static void fill_file(struct store *s, const struct fs_op *op, const struct stor
 		n->put_with_slash = op->put.path.p[0] == '/';
 	if (how->keeps_value)
 		return;
+	store_note_overwrite(s, n);
 	/* Overwriting a chunk is faster than searching for it and deleting it first. */
 	if (n->attr.size > op->put.data_len || s->contents->freeing.n > 0)
 		store_file_resize(s, n, 0);

@@ -11,18 +11,13 @@
 #include "../../inodes/xattr.h"
 #include "../../keys/revisions.h"
 #include "../../lifetime/load.h"
+#include "emptying.h"
 
 #define VALID_ALL                                                                                  \
 	((uint32_t)(FS_SET_MODE | FS_SET_UID | FS_SET_GID | FS_SET_SIZE | FS_SET_ATIME |           \
 	            FS_SET_MTIME | FS_SET_ATIME_NOW | FS_SET_MTIME_NOW | FS_SET_CTIME))
 
 /* ---- steps that all of them share ---- */
-
-/* Whether a SETATTR, FALLOCATE or COPY empties the file first. */
-static bool truncates_first(const struct store *s, const struct fs_op *op)
-{
-	return (op->flags & FS_F_TRUNC) != 0 && store_has(s, FEATURE_TRUNCATE_FIRST);
-}
 
 /* -EFBIG if the range ends beyond the largest possible file. */
 static int check_range(uint64_t offset, uint64_t len)
@@ -73,24 +68,24 @@ static int truncate_deferred(struct store *s, const struct fs_op *op, struct fs_
 {
 	struct store_inode n;
 	int rc = store_inode_load_regular(s, op->ino, &n);
+	struct emptying emptying;
 	int64_t mtime_ns;
 
 	if (rc != 0)
 		return rc;
-	if (n.rewritten_at > op->version || n.attr.size < op->attr.size ||
-	    n.attr.size - op->attr.size > FS_COPY_BYTES_MAX)
+	emptying = store_emptying_of(s, op, &n);
+	if (!emptying.happens)
 		return store_result_attr(res, &n);
-	if ((rc = read_into_out(s, &n, op->attr.size, FS_COPY_BYTES_MAX)) != 0)
-		return rc;
 	store_value_begin(s, &n);
-	store_file_resize(s, &n, 0);
-	store_file_write(s, &n, 0, s->out.data, s->out.len);
+	store_empty(s, &n, emptying);
 	if (n.attr.version <= op->version)
 		drop_privileges(s, op, &n);
 	mtime_ns = n.attr.mtime_ns;
 	store_inode_touch(s, &n, true);
 	if ((op->attr.valid & FS_SET_MTIME) != 0 || mtime_ns != op->attr.mtime_ns)
 		n.attr.mtime_ns = mtime_ns;
+	else if (op->emptying.mtime_ns != 0)
+		n.attr.mtime_ns = op->emptying.mtime_ns;
 	store_end_change(s, &n, true);
 	return store_result_attr(res, &n);
 }
@@ -188,9 +183,9 @@ int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *
 		return rc;
 	if ((op->attr.valid & FS_SET_SIZE) != 0) {
 		store_value_begin(s, &n);
-		if (truncates_first(s, op))
-			store_file_resize(s, &n, 0);
+		store_empty(s, &n, store_emptying_of(s, op, &n));
 		store_file_resize(s, &n, op->attr.size);
+		store_note_truncation(s, &n);
 	}
 	if ((op->attr.valid & (FS_SET_SIZE | FS_SET_UID | FS_SET_GID)) != 0)
 		store_xattr_drop_privileges(s, &n);
@@ -202,15 +197,10 @@ int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *
 	return store_result_attr(res, &n);
 }
 
-static uint64_t offset_of(const struct fs_op *op, const struct store_inode *n)
-{
-	if ((op->flags & FS_F_APPEND) == 0)
-		return op->write.offset;
-	return (op->flags & FS_F_TRUNC) != 0 ? 0 : n->attr.size;
-}
-
 int store_op_write(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
+	const bool appends = (op->flags & FS_F_APPEND) != 0;
+	struct emptying emptying;
 	struct store_inode n;
 	uint64_t offset, rewritten_at;
 	int rc;
@@ -221,7 +211,8 @@ int store_op_write(struct store *s, const struct fs_op *op, struct fs_result *re
 		return -EINVAL;
 	if ((rc = store_inode_load_regular(s, op->ino, &n)) != 0)
 		return rc;
-	offset = offset_of(op, &n);
+	emptying = store_emptying_of(s, op, &n);
+	offset = appends ? emptying.size_after : op->write.offset;
 	if ((rc = check_range(offset, op->write.data_len)) != 0 ||
 	    (op->write.data_len > 0 &&
 	     (rc = check_growth(s, &n, offset + op->write.data_len)) != 0))
@@ -229,12 +220,11 @@ int store_op_write(struct store *s, const struct fs_op *op, struct fs_result *re
 	res->value = offset;
 	rewritten_at = n.rewritten_at;
 	store_value_begin(s, &n);
-	if ((op->flags & FS_F_TRUNC) != 0)
-		store_file_resize(s, &n, 0);
+	store_empty(s, &n, emptying);
 	store_file_write(s, &n, offset, op->write.data, op->write.data_len);
-	if ((op->flags & (FS_F_APPEND | FS_F_TRUNC)) == FS_F_APPEND)
+	if (appends && !emptying.happens)
 		n.rewritten_at = rewritten_at;
-	if (op->write.data_len > 0 || (op->flags & FS_F_TRUNC) != 0)
+	if (op->write.data_len > 0 || emptying.happens)
 		store_end_write(s, op, &n, true);
 	return store_result_attr(res, &n);
 }
@@ -257,7 +247,7 @@ int store_op_fallocate(struct store *s, const struct fs_op *op, struct fs_result
 {
 	enum fs_falloc mode = (enum fs_falloc)op->range.how;
 	uint64_t end = op->range.offset + op->range.size, old_size, upto, done;
-	bool truncates = truncates_first(s, op);
+	struct emptying emptying;
 	struct store_inode n;
 	int rc;
 
@@ -270,14 +260,12 @@ int store_op_fallocate(struct store *s, const struct fs_op *op, struct fs_result
 		return rc;
 	if ((rc = store_inode_load_regular(s, op->ino, &n)) != 0)
 		return rc;
-	old_size = n.attr.size;
+	emptying = store_emptying_of(s, op, &n);
+	old_size = emptying.size_after;
 	if (!keeps_size(mode) && (rc = check_growth(s, &n, end)) != 0)
 		return rc;
 	store_value_begin(s, &n);
-	if (truncates) {
-		store_file_resize(s, &n, 0);
-		old_size = 0;
-	}
+	store_empty(s, &n, emptying);
 	upto = end < op->range.offset || end > old_size ? old_size : end;
 	if (makes_zeros(mode) && op->range.offset < upto) {
 		done = store_file_zero(s, &n, op->range.offset, upto - op->range.offset);
@@ -285,7 +273,7 @@ int store_op_fallocate(struct store *s, const struct fs_op *op, struct fs_result
 	}
 	if (!keeps_size(mode) && end > old_size)
 		store_file_resize(s, &n, end);
-	store_end_write(s, op, &n, truncates || makes_zeros(mode) || n.attr.size != old_size);
+	store_end_write(s, op, &n, emptying.happens || makes_zeros(mode) || n.attr.size != old_size);
 	return store_result_attr(res, &n);
 }
 
@@ -311,14 +299,15 @@ static uint64_t bytes_to_copy(const struct fs_op *op, const struct store_inode *
 
 int store_op_copy(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	bool truncates = truncates_first(s, op);
 	struct store_inode from, to;
+	struct emptying emptying;
 	uint64_t len;
 	int rc = load_both(s, op, &from, &to);
 
 	if (rc != 0)
 		return rc;
-	if (truncates && op->ino == op->range.from_ino)
+	emptying = store_emptying_of(s, op, &to);
+	if (emptying.happens && op->ino == op->range.from_ino)
 		return -EINVAL;
 	len = bytes_to_copy(op, &from);
 	if ((rc = check_range(op->range.offset, len)) != 0)
@@ -329,12 +318,11 @@ int store_op_copy(struct store *s, const struct fs_op *op, struct fs_result *res
 	if ((rc = check_growth(s, &to, op->range.offset + len)) != 0)
 		return rc;
 	res->value = len;
-	if (len > 0 || truncates) {
+	if (len > 0 || emptying.happens) {
+		store_value_begin(s, &to);
+		store_empty(s, &to, emptying);
 		if (read_into_out(s, &from, op->range.from_offset, len) != 0)
 			return STORE_FAILED;
-		store_value_begin(s, &to);
-		if (truncates)
-			store_file_resize(s, &to, 0);
 		store_file_write(s, &to, op->range.offset, s->out.data, (size_t)len);
 		store_end_write(s, op, &to, true);
 	}

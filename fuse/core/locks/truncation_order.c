@@ -1,0 +1,207 @@
+/* Orders requests after the truncations of earlier open(2) calls. */
+#include "truncation_order.h"
+
+#include "truncation.h"
+
+#define FIRST_CHECK_MS 2u /* most waits are over by then, and have cost no question to /proc */
+#define CHECK_EVERY_MS 10u
+/* One check is not enough, because the opener also sleeps while the mount has not yet read its write. */
+#define IDLE_CHECKS 3u
+
+static void check_within(struct mount *m, uint64_t ms)
+{
+	const uint64_t at_ms = mount_now_ms(m) + ms;
+
+	if (m->timer_is_set[MOUNT_TIMER_TRUNCATIONS] && m->truncations.check_at_ms <= at_ms)
+		return;
+	m->truncations.check_at_ms = at_ms;
+	mount_set_timer(m, MOUNT_TIMER_TRUNCATIONS, ms);
+}
+
+void truncation_order_watch(struct mount *m)
+{
+	for (struct file *f = m->truncations.pending; f != NULL; f = f->truncation.next) {
+		if (f->truncation.deadline_ms == 0) {
+			f->truncation.deadline_ms = mount_now_ms(m) + TRUNCATION_DELAY_MS;
+			check_within(m, TRUNCATION_DELAY_MS);
+		}
+	}
+}
+
+/* ---- who waits ---- */
+
+/* Whether a program's change of the contents has arrived, and has not ended. */
+static bool has_writer(const struct inode *i)
+{
+	for (const struct request *r = i->changes; r != NULL; r = r->list_next)
+		if (r->args.kind == REQUEST_ORDINARY && fs_op_changes_contents(&r->args.op))
+			return true;
+	return false;
+}
+
+static bool ends_lock(const struct request *r)
+{
+	const struct file *f = r->args.file;
+
+	if (request_is_barrier(r))
+		return f != NULL && f->is_released && r->inode->locks != NULL;
+	return r->args.op.kind == FS_OP_UNLOCK;
+}
+
+static bool changes_files(const struct request *r)
+{
+	return r->is_change && !r->own && !fs_op_has(r->args.op.kind, FS_SETS_LOCK) &&
+	       r->args.op.kind != FS_OP_LOCK_MAP;
+}
+
+static bool changes_contents_of(const struct request *r, const struct file *f)
+{
+	return r->inode == f->inode && fs_op_changes_contents(&r->args.op);
+}
+
+static bool reads_contents_of(const struct request *r, const struct file *f)
+{
+	const struct fs_op *op = &r->args.op;
+
+	if (op->kind == FS_OP_COPY)
+		return op->range.from_ino == f->inode->ino;
+	return r->inode == f->inode && fs_op_has(op->kind, FS_READS_CONTENTS);
+}
+
+static bool must_follow(const struct request *r, const struct file *f)
+{
+	const struct truncation *t = &f->truncation;
+
+	if (changes_contents_of(r, f))
+		return !truncation_can_carry(r);
+	if (r->args.file == f && r->args.ino != 0)
+		return true;
+	if (!r->is_change && reads_contents_of(r, f))
+		return t->size > 0;
+	if (t->opened_ms > r->began_ms || (t->size == 0 && r->inode != f->inode))
+		return false;
+	/* Two writes that are under way at the same time need no order, and would wait for each other. */
+	return ends_lock(r) || (changes_files(r) && !has_writer(f->inode));
+}
+
+static bool comes_from_opener(const struct request *r, const struct file *f)
+{
+	return r->args.file == f || (r->caller > 0 && r->caller == f->pid);
+}
+
+bool truncation_order_holds_back(const struct request *r, struct file **send_now)
+{
+	struct mount *m = r->mount;
+	bool waits = r->inode != NULL && r->inode->truncation != NULL &&
+	             fs_op_changes_contents(&r->args.op);
+
+	*send_now = NULL;
+	if (r->args.kind == REQUEST_TRUNCATION)
+		return false;
+	for (struct file *f = m->truncations.pending; f != NULL; f = f->truncation.next) {
+		if (!must_follow(r, f))
+			continue;
+		waits = true;
+		if (f->inode->truncation == NULL &&
+		    (changes_contents_of(r, f) || (comes_from_opener(r, f) && !has_writer(f->inode))))
+			*send_now = f;
+	}
+	if (waits && *send_now == NULL)
+		check_within(m, FIRST_CHECK_MS);
+	return waits;
+}
+
+bool truncation_order_shares_failure(const struct request *r, const struct file *f)
+{
+	return r->inode == f->inode && comes_from_opener(r, f) && r->args.op.kind != FS_OP_UNLOCK;
+}
+
+bool truncation_order_note_close(const struct mount *m, struct file *f, pid_t tid)
+{
+	if (f->truncation.state != TRUNCATION_PENDING)
+		return false;
+	f->truncation.n_idle = 0;
+	return file_has_lookalike_in(m, f, tid) == PROCESS_NO &&
+	       (tid == f->pid || file_has_lookalike_in(m, f, f->pid) == PROCESS_NO);
+}
+
+/* ---- when a truncation goes alone ---- */
+
+enum urgency { AT_DEADLINE, WHEN_IDLE, AT_ONCE };
+
+static bool is_thread_of_opener(const struct mount *m, pid_t tid, const struct file *f)
+{
+	pid_t process, opener, parent;
+
+	return m->shell->processes->get_ids(m, tid, &process, &parent) &&
+	       m->shell->processes->get_ids(m, f->pid, &opener, &parent) && process == opener;
+}
+
+static enum urgency urgency_for(const struct request *r, const struct file *f)
+{
+	if (r->caller > 0 && file_has_lookalike_in(r->mount, f, r->caller) == PROCESS_YES)
+		return is_thread_of_opener(r->mount, r->caller, f) ? WHEN_IDLE : AT_ONCE;
+	return reads_contents_of(r, f) ? AT_DEADLINE : WHEN_IDLE;
+}
+
+static enum urgency find_urgency(const struct mount *m, const struct file *f)
+{
+	enum urgency highest = AT_DEADLINE;
+
+	for (const struct request *r = m->truncations.waiters; r != NULL; r = r->wait_next) {
+		const enum urgency urgency = must_follow(r, f) ? urgency_for(r, f) : AT_DEADLINE;
+
+		if (urgency > highest)
+			highest = urgency;
+	}
+	return highest;
+}
+
+static bool is_opener_idle(const struct mount *m, struct file *f)
+{
+	return f->pid <= 0 ||
+	       m->shell->processes->has_handled_reply(m, f->pid, &f->truncation.cpu_ns);
+}
+
+static bool is_due(const struct mount *m, struct file *f, uint64_t now_ms)
+{
+	struct truncation *t = &f->truncation;
+	enum urgency urgency;
+
+	if (f->inode->truncation != NULL || has_writer(f->inode))
+		return false;
+	urgency = find_urgency(m, f);
+	if (now_ms < t->deadline_ms && !(urgency == WHEN_IDLE && is_opener_idle(m, f))) {
+		t->n_idle = 0;
+	} else if (t->n_idle == 0 || now_ms - t->idle_ms >= CHECK_EVERY_MS) {
+		t->n_idle++;
+		t->idle_ms = now_ms;
+	}
+	return urgency == AT_ONCE || t->n_idle >= IDLE_CHECKS;
+}
+
+void truncation_order_check(struct mount *m)
+{
+	const uint64_t now_ms = mount_now_ms(m);
+
+	for (struct file *f = m->truncations.pending; f != NULL; f = f->truncation.next) {
+		struct truncation *t = &f->truncation;
+
+		t->is_due = is_due(m, f, now_ms);
+		if (m->truncations.waiters != NULL || now_ms >= t->deadline_ms)
+			check_within(m, CHECK_EVERY_MS);
+		else
+			check_within(m, t->deadline_ms - now_ms);
+	}
+}
+
+struct file *truncation_order_take_due(struct mount *m)
+{
+	for (struct file *f = m->truncations.pending; f != NULL; f = f->truncation.next) {
+		if (f->truncation.is_due && f->inode->truncation == NULL) {
+			f->truncation.is_due = false;
+			return f;
+		}
+	}
+	return NULL;
+}
