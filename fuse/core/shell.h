@@ -93,6 +93,9 @@ struct mount_processes {
 	enum process_answer (*descends_from)(const struct mount *m, pid_t tid, pid_t other);
 	/* Get the process of `tid`, and the parent of that process. Returns false if /proc hides the thread. */
 	bool (*get_ids)(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent);
+	/* Returns the parent of `process`. For an orphan, it returns an ancestor from before, if one is known. This pointer
+	 * may be NULL. */
+	pid_t (*find_origin)(const struct mount *m, pid_t process);
 	/* Returns the id of the newest thread on this host, or 0 if it is unknown. Ids grow until they wrap around. */
 	pid_t (*newest)(const struct mount *m);
 	/* Whether thread `tid` has certainly woken up and processed the mount's latest reply to it. Set *cpu_ns to 0

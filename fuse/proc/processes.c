@@ -146,22 +146,38 @@ static bool read_lineage(pid_t tid, struct lineage *l)
 	return true;
 }
 
-/* All processes of a session descend from its leader. So do those of a process group, except that a shell puts the
- * further commands of a pipeline into the group of the first. */
+/* A child begins in its parent's session, so a process whose parent is elsewhere is an orphan. It descends from the leader
+ * of its session. Unless it comes from a later command of a pipeline, it also descends from the leader of its group. */
+static pid_t origin_of(const struct lineage *l)
+{
+	struct lineage other;
+
+	if (l->session == l->process || !read_lineage(l->parent, &other) ||
+	    other.session == l->session)
+		return l->parent;
+	if (l->group != l->process && read_lineage(l->group, &other))
+		return l->group;
+	return read_lineage(l->session, &other) ? l->session : l->parent;
+}
+
+static pid_t find_origin(const struct mount *, pid_t process)
+{
+	struct lineage l;
+
+	return read_lineage(process, &l) ? origin_of(&l) : 0;
+}
+
 static enum process_answer descends_from(const struct mount *, pid_t tid, pid_t other)
 {
 	struct lineage ancestor = {.process = other}, at;
-	const bool is_alive = read_lineage(other, &ancestor);
-	bool is_in_its_group = false;
 
+	(void)read_lineage(other, &ancestor);
 	for (unsigned i = 0; i < ANCESTORS_MAX && read_lineage(tid, &at); i++) {
-		if (at.process == ancestor.process || (is_alive && at.session == ancestor.process))
+		if (at.process == ancestor.process || at.parent == ancestor.process)
 			return PROCESS_YES;
-		if (is_alive && at.group == ancestor.process)
-			is_in_its_group = at.parent != ancestor.parent;
 		if (at.parent == 0)
-			return is_in_its_group ? PROCESS_YES : PROCESS_NO;
-		tid = at.parent;
+			return PROCESS_NO;
+		tid = origin_of(&at);
 	}
 	return PROCESS_UNKNOWN;
 }
@@ -594,6 +610,7 @@ const struct mount_processes linux_processes = {
         .has_descriptor = has_descriptor,
         .find_flock = flocks_find,
         .descends_from = descends_from,
+        .find_origin = find_origin,
         .newest = find_newest,
         .has_handled_reply = has_handled_reply,
         .get_ids = get_ids,

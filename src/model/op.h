@@ -449,15 +449,12 @@ struct fs_modes {
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)
 #define FS_F_TEST       (1u << 30)
 
-/* An operation and its arguments. Every kind of operation can use the members up to `fence`,
- * and at most one of the members after it, whose comments list the kinds that use them. All other
- * members are 0. The struct does not own the data behind its pointers. */
 /* What the first change through a file that was opened with O_TRUNC does before it takes effect. */
 enum fs_emptying_flag {
 	/* Empty the file as FS_F_DEFERRED does. */
 	FS_EMPTY_OLD_BYTES = 1u << 0,
 	/* The change is an *overwrite*: it begins at offset 0. It empties the file completely if another overwrite has come
-	 * since `version`. With FS_EMPTY_OLD_BYTES, it also does so if the file was changed in place, but not truncated. */
+	 * since `version`. With FS_EMPTY_OLD_BYTES, it also does so if old bytes are left after a change in place. */
 	FS_EMPTY_OVERWRITES = 1u << 1,
 };
 
@@ -467,6 +464,9 @@ struct fs_emptying {
 	int64_t mtime_ns;       /* only with FS_F_DEFERRED: the new modification time; 0: now */
 };
 
+/* An operation and its arguments. Every kind of operation can use the members up to `emptying`,
+ * and at most one of the members after it, whose comments list the kinds that use them. All other
+ * members are 0. The struct does not own the data behind its pointers. */
 struct fs_op {
 	enum fs_op_kind kind;
 	uint32_t flags;   /* enum fs_op_flag */

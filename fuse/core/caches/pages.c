@@ -5,8 +5,9 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <utlist.h>
-#include "../locks/fencing.h"
 #include "../locks/optimistic_locks.h"
+#include "../locks/fencing.h"
+#include "../locks/truncation.h"
 #include "../open_files/handle.h"
 #include "../state/last_error.h"
 #include "../open_files/past_inodes.h"
@@ -44,7 +45,7 @@ static void check_soon(struct mount *m, struct pages *p)
 
 void pages_tell_size(struct mount *m, struct inode *i, uint64_t size)
 {
-	if (size <= i->kernel_size)
+	if (size <= i->kernel_size || truncation_is_pending(i))
 		return;
 	m->shell->kernel.grow_file(m, i->ino, size);
 	i->kernel_size = size;
@@ -252,10 +253,13 @@ static uint64_t probe_if_due(struct mount *m, uint64_t now)
 
 /* ---- outages ---- */
 
-static void distrust(struct pages *p)
+static void distrust(const struct mount *m, struct pages *p)
 {
-	if (!p->is_distrusted)
-		p->is_distrusted = p->must_remove = true;
+	if (p->is_distrusted)
+		return;
+	p->is_distrusted = p->must_remove = true;
+	if (p->is_writable)
+		fencing_mark_for_all_locks(m, p->inode);
 }
 
 /* Remove the pages if their poll gets no answer, so that the next access waits. Returns when to call this again. */
@@ -267,7 +271,7 @@ static uint64_t distrust_unchecked(const struct mount *m, struct pages *p, uint6
 	if (now < due_ms)
 		return due_ms;
 	if (has_pages && m->options->read == READ_LINEARIZABLE)
-		distrust(p);
+		distrust(m, p);
 	return now + PAGES_CHECK_MS_MAX;
 }
 
@@ -279,7 +283,7 @@ static void acknowledge_write_backs(struct mount *m, uint64_t now)
 		    r->inode->pages == NULL)
 			continue;
 		if (now - r->began_ms >= WRITE_BACK_MS_MAX + client_slack_ms(m->client))
-			distrust(r->inode->pages);
+			distrust(m, r->inode->pages);
 		if (r->inode->pages->is_distrusted)
 			acknowledged_add(r);
 	}
@@ -302,7 +306,7 @@ void pages_check(struct mount *m)
 	DL_FOREACH (!mount_is_stopping(m) ? m->pages.all : NULL, p)
 		if (p->must_remove && m->pages.removing == 0)
 			start_removing(m, p);
-	if (m->pages.n_awaited == 0 && m->pages.n_acknowledged == 0)
+	if (!mount_has_unwritten_pages(m))
 		requests_resume_queue(m, &m->pages.waiters);
 	if (m->pages.hold_until_ms != 0 &&
 	    (m->pages.removing == 0 || now >= m->pages.hold_until_ms)) {
@@ -417,7 +421,7 @@ void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t s
 	DL_FOREACH (i->files, f)
 		p->is_writable = p->is_writable || (f->flags & O_ACCMODE) == O_RDWR;
 	if (p->is_writable && !was_writable)
-		for (const struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
+		for (struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
 			fencing_mark_files(m, l, i);
 	if (p->is_writable)
 		clean_pages_add(&p->clean_pages, offset, size, res->data, res->data_len);

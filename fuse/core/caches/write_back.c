@@ -43,10 +43,10 @@ static void report_failure(fuse_req_t req, const struct request_args *a, int err
 	bool is_news = false;
 
 	for (struct file *f = a->file->inode->files; f != NULL; f = f->next) {
-		if ((f->flags & O_ACCMODE) != O_RDWR || f->deferred_errno != 0)
+		if (!file_may_change_pages(f))
 			continue;
-		f->deferred_errno = errnum == ENOSPC || errnum == EDQUOT ? errnum : EIO;
-		is_news = true;
+		is_news |= f->deferred_errno == 0;
+		file_defer_error(f, errnum == ENOSPC || errnum == EDQUOT ? errnum : EIO);
 	}
 	if (is_news || log_limit_allows(&limit, "messages about lost changes of mappings")) {
 		inode_put_path(&m->inodes, m->options->subdir, a->file->inode->ino, &path);
@@ -215,6 +215,7 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 	bool may_overlap;
 
 	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
+	a.file->may_be_mapped = true;
 	a.handles_errors = true;
 	a.is_acknowledged = m->resumed != NULL && m->resumed->is_acknowledged;
 	if (p == NULL) {

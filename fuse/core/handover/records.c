@@ -161,6 +161,8 @@ static const struct field file_list[] = {
         [48] = FIELD(truncation.may_overwrite),
         [49] = FIELD(reading.start),
         [50] = FIELD(text_ino),
+        [51] = FIELD_INT(mapper),
+        [52] = FIELD(was_read),
 };
 #undef STRUCT
 

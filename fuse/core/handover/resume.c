@@ -83,18 +83,24 @@ static void save_own_request(struct buf *out, const struct request *r)
 	buf_free(&op);
 }
 
-/* The new process must know of these requests before it starts those that may depend on them. */
-static bool goes_first(const struct request *r)
+/* The new process must know of a request before it starts those that may depend on it. */
+enum turn { TURN_SENT, TURN_ACKNOWLEDGED, TURN_OTHER };
+
+static enum turn turn_of(const struct request *r)
 {
-	return has_sent_change(r) || (r->args.is_acknowledged && r->waits_for != WAIT_WRITE_BACK);
+	if (has_sent_change(r))
+		return TURN_SENT;
+	if (r->args.is_acknowledged && r->waits_for != WAIT_WRITE_BACK)
+		return TURN_ACKNOWLEDGED;
+	return TURN_OTHER;
 }
 
-static void save_requests(const struct mount *m, bool first, struct buf *out)
+static void save_requests(const struct mount *m, enum turn turn, struct buf *out)
 {
 	const struct request *r;
 
 	DL_FOREACH (m->requests, r) {
-		if (!must_move(r) || goes_first(r) != first)
+		if (!must_move(r) || turn_of(r) != turn)
 			continue;
 		if (r->own)
 			save_own_request(out, r);
@@ -115,8 +121,8 @@ static bool opens_virtual_file(const struct kernel_message *k)
 
 void resume_save(const struct mount *m, struct buf *out)
 {
-	save_requests(m, true, out);
-	save_requests(m, false, out);
+	for (enum turn turn = TURN_SENT; turn <= TURN_OTHER; turn++)
+		save_requests(m, turn, out);
 	for (const struct kernel_message *k = m->messages.unanswered; k != NULL; k = k->hh.next)
 		if (opens_virtual_file(k))
 			save_with_message(out, (struct saved_request){0}, k);

@@ -227,6 +227,7 @@ static bool load_file(struct loader *l, const struct file *saved)
 	    saved->truncation.state > TRUNCATION_FAILED)
 		return false;
 	l->file = file_add(l->mount, l->inode, saved);
+	l->file->may_be_mapped = true;
 	return true;
 }
 

@@ -2,6 +2,7 @@
 #include "fencing.h"
 
 #include <fcntl.h>
+#include <string.h>
 #include "../open_files/handle.h"
 #include "../../../src/model/fence.h"
 
@@ -14,7 +15,7 @@ static bool descends_from(const struct mount *m, pid_t tid, pid_t ancestor)
 {
 	if (ancestor <= INIT_PID)
 		return ancestor == INIT_PID && tid == INIT_PID;
-	return m->shell->processes->descends_from(m, tid, ancestor) == PROCESS_YES;
+	return tid == ancestor || m->shell->processes->descends_from(m, tid, ancestor) == PROCESS_YES;
 }
 
 static bool is_visible(const struct mount *m, pid_t tid)
@@ -54,10 +55,11 @@ static bool has_open_file(const struct mount *m, const struct held_lock *l, pid_
 	return answer == PROCESS_YES;
 }
 
-static bool descends_from_holder(const struct mount *m, const struct held_lock *l, pid_t tid,
-                                 pid_t candidate)
+static pid_t find_origin(const struct mount *m, pid_t process, pid_t parent)
 {
-	return descends_from(m, tid, candidate) && has_open_file(m, l, candidate);
+	const struct mount_processes *ask = m->shell->processes;
+
+	return ask->find_origin != NULL ? ask->find_origin(m, process) : parent;
 }
 
 /* An fcntl(2) lock outlives its process only if it belongs to the open file (F_OFD_SETLK). */
@@ -76,19 +78,29 @@ bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid
 	     n < ANCESTORS_MAX && m->shell->processes->get_ids(m, next, &process, &parent); n++) {
 		if (has_open_file(m, l, process))
 			return true;
-		if (parent == INIT_PID)
+		next = find_origin(m, process, parent);
+		if (next == INIT_PID)
 			break;
-		next = parent;
 	}
-	/* An orphan has lost the path to its ancestors. */
-	return descends_from_holder(m, l, tid, l->pid) ||
-	       descends_from_holder(m, l, tid, l->file->pid);
+	/* A mapping keeps an open file without a descriptor. */
+	return !l->bytes && descends_from(m, tid, l->file->mapper);
+}
+
+static bool is_marked(const struct held_lock *l, const struct file *f)
+{
+	for (size_t at = 0; at < l->mapped_handles.len; at += sizeof(f->handle))
+		if (memcmp(l->mapped_handles.data + at, &f->handle, sizeof(f->handle)) == 0)
+			return true;
+	return false;
 }
 
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f)
 {
-	if (f == l->file || f->fenced_by == l || descends_from(m, f->pid, l->pid) ||
+	if (f == l->file || is_marked(l, f) || descends_from(m, f->pid, l->pid) ||
 	    fencing_covers_thread(m, l, f->pid))
+		return true;
+	/* A child can have inherited the mapping without a descriptor. */
+	if (f->mapper > 0 && f->mapper != f->pid && fencing_covers_thread(m, l, f->mapper))
 		return true;
 	/* No process has a descriptor of a released file. */
 	if (!l->bytes && l->file->is_released && descends_from(m, f->pid, l->file->pid))
@@ -96,12 +108,19 @@ bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const
 	return file_is_held_by(m, f, l->pid) == PROCESS_YES;
 }
 
-void fencing_mark_files(const struct mount *m, const struct held_lock *l, const struct inode *i)
+void fencing_mark_files(const struct mount *m, struct held_lock *l, const struct inode *i)
 {
-	for (struct file *f = i->files; f != NULL; f = f->next)
-		if (f->fenced_by == NULL && (f->flags & O_ACCMODE) == O_RDWR &&
+	for (const struct file *f = i->files; f != NULL; f = f->next)
+		if ((f->flags & O_ACCMODE) == O_RDWR && !is_marked(l, f) &&
 		    fencing_covers_file(m, l, f))
-			f->fenced_by = l;
+			buf_put(&l->mapped_handles, &f->handle, sizeof(f->handle));
+}
+
+void fencing_mark_for_all_locks(const struct mount *m, const struct inode *mapped)
+{
+	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
+		for (struct held_lock *l = i->locks; l != NULL; l = l->next)
+			fencing_mark_files(m, l, mapped);
 }
 
 /* ---- fenced requests ---- */
@@ -109,13 +128,15 @@ void fencing_mark_files(const struct mount *m, const struct held_lock *l, const 
 bool fencing_stops_thread(const struct mount *m, pid_t tid)
 {
 	for (const struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
-		if (fencing_covers_thread(m, l, tid))
+		if (!held_lock_is_released(l) && fencing_covers_thread(m, l, tid))
 			return true;
 	return false;
 }
 
 static bool covers_caller(const struct request *r, const struct held_lock *l)
 {
+	if (held_lock_is_released(l))
+		return false;
 	return r->args.file == l->file || fencing_covers_thread(r->mount, l, r->caller);
 }
 
@@ -123,7 +144,7 @@ static bool covers_caller(const struct request *r, const struct held_lock *l)
 static bool covers_write_back(const struct request *r, const struct held_lock *l)
 {
 	for (const struct file *f = r->inode->files; f != NULL; f = f->next)
-		if ((f->flags & O_ACCMODE) == O_RDWR && fencing_covers_file(r->mount, l, f))
+		if (file_may_change_pages(f) && fencing_covers_file(r->mount, l, f))
 			return true;
 	return false;
 }
@@ -133,7 +154,7 @@ static bool covers_change(const struct request *r, const struct held_lock *l)
 	const struct fs_op *op = &r->args.op;
 
 	if (op->kind == FS_OP_LOCK)
-		return l->file->inode == r->inode && l->owner == op->lock_owner &&
+		return !held_lock_is_released(l) && l->file->inode == r->inode && l->owner == op->lock_owner &&
 		       l->bytes == ((op->flags & FS_F_LOCK_BYTES) != 0);
 	if (op->kind == FS_OP_UNLOCK || op->kind == FS_OP_LOCK_MAP)
 		return false;

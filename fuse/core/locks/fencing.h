@@ -26,9 +26,11 @@ bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid
 /* Whether a holder of `l` has opened `f`, or has inherited it. */
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f);
 
-/* Remember through which files a holder of the lost lock `l` may have mapped `i`. Its changed pages then stay fenced if
- * it loses its parent. */
-void fencing_mark_files(const struct mount *m, const struct held_lock *l, const struct inode *i);
+/* Remember through which files a holder of `l` may have mapped `i`. Its changed pages then stay fenced if it exits, or
+ * loses its parent. */
+void fencing_mark_files(const struct mount *m, struct held_lock *l, const struct inode *i);
+/* The same for each lock. Call this before write-backs are acknowledged, because their programs can then exit. */
+void fencing_mark_for_all_locks(const struct mount *m, const struct inode *mapped);
 
 /* Append the fence for a change that is sent now. */
 void fencing_put_fence(const struct mount *m, struct buf *fence);

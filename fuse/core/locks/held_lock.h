@@ -14,6 +14,7 @@ struct held_lock {
 	struct buf ranges;
 	pid_t pid;         /* the process that last took the lock; for flock(2), its thread */
 	struct file *file; /* the open file through which the lock was last taken */
+	struct buf mapped_handles; /* uint64_t; see fencing_mark_files() */
 	/* The token with which a read proves the lock. It is 0 if the reply to the LOCK was lost. */
 	uint64_t token;
 	uint64_t
@@ -36,5 +37,12 @@ struct held_lock {
 	struct held_lock *prev, *next;           /* in inode->locks */
 	struct held_lock *lost_prev, *lost_next; /* in mount->lost_locks */
 };
+
+/* Whether no program believes that it has `l`. A released lock stays until its UNLOCK has a reply. If it is lost by then,
+ * it fences only the pages that its holder has left unwritten. */
+static inline bool held_lock_is_released(const struct held_lock *l)
+{
+	return l->ranges.len == 0;
+}
 
 #endif

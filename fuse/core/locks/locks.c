@@ -42,13 +42,10 @@ struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool byt
 
 void held_lock_remove(struct mount *m, struct held_lock *l)
 {
-	if (l->lost) {
+	if (l->lost)
 		DL_DELETE2(m->lost_locks, l, lost_prev, lost_next);
-		for (struct file *f = m->by_handle; f != NULL; f = f->hh.next)
-			if (f->fenced_by == l)
-				f->fenced_by = NULL;
-	}
 	DL_DELETE(l->file->inode->locks, l);
+	buf_free(&l->mapped_handles);
 	buf_free(&l->ranges);
 	free(l);
 }
@@ -105,6 +102,15 @@ static bool is_being_unlocked(const struct inode *i, const struct held_lock *l)
 static bool is_exclusive(const struct inode *i, const struct held_lock *l)
 {
 	return !l->is_shared && !l->lost && !is_being_unlocked(i, l);
+}
+
+bool locks_has_lock_of_file(const struct file *f)
+{
+	const struct held_lock *l = f->inode->locks;
+
+	while (l != NULL && l->file != f)
+		l = l->next;
+	return l != NULL;
 }
 
 bool locks_has_exclusive_flock(const struct inode *i)
@@ -209,10 +215,12 @@ void held_lock_lose(struct mount *m, struct held_lock *l)
 {
 	struct pages *p = l->file->inode->pages;
 
-	if (l->ranges.len == 0) { /* no program believes that it has this lock */
+	if (held_lock_is_released(l)) {
 		fence_pending_truncations(m, l);
-		held_lock_remove(m, l);
-		return;
+		if (!mount_has_unwritten_pages(m) || !is_being_changed(l)) {
+			held_lock_remove(m, l);
+			return;
+		}
 	}
 	lost_locks_report(m, l);
 	held_lock_restore_loss(m, l);
@@ -266,7 +274,10 @@ void locks_lose_all(struct mount *m)
 
 void held_lock_check_break(struct mount *m, struct held_lock *l)
 {
-	if (!l->lost && l->ranges.len > 0 && l->since_index < l->file->inode->broken_index)
+	const bool has_effects =
+	        !held_lock_is_released(l) || (mount_has_unwritten_pages(m) && is_being_changed(l));
+
+	if (!l->lost && has_effects && l->since_index < l->file->inode->broken_index)
 		held_lock_lose(m, l);
 }
 

@@ -41,6 +41,8 @@ void held_lock_take_token(struct held_lock *l, const struct fs_op *op, uint64_t 
 /* Record that UNLOCK `op` was applied at log index `index`, and that its owner has no lock left. */
 void held_lock_note_unlocked(struct mount *m, struct inode *i, const struct fs_op *op, uint64_t index);
 
+/* Whether a lock was last taken through `f`. */
+bool locks_has_lock_of_file(const struct file *f);
 /* These two ignore a lock that only waits for the reply to its UNLOCK. */
 bool locks_has_exclusive_flock(const struct inode *i);
 bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op);

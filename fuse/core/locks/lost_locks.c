@@ -117,7 +117,7 @@ static uint32_t list_open(const struct mount *m, const struct held_lock *first[O
 	uint32_t n = 0;
 
 	for (const struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
-		if (!l->file->is_released && n++ < OPEN_LINES_MAX)
+		if (!l->file->is_released && !held_lock_is_released(l) && n++ < OPEN_LINES_MAX)
 			first[n - 1] = l;
 	return n;
 }

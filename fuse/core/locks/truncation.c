@@ -1,6 +1,7 @@
 /* Keeps the truncation of a file that was opened with O_TRUNC until a request takes it along. */
 #include "truncation.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <utlist.h>
 #include "../state/reply.h"
@@ -176,6 +177,12 @@ static void note_change(const struct request *r, const struct fs_attr *attr)
 	}
 }
 
+/* A local disk would refuse such a change too, and the file would stay empty there. */
+static bool is_about_arguments(int code)
+{
+	return code == -EINVAL || code == -EFBIG || code == -EOPNOTSUPP;
+}
+
 void truncation_note_end(const struct request *r, const struct fs_result *res)
 {
 	const bool is_alone = r->args.kind == REQUEST_TRUNCATION;
@@ -188,13 +195,16 @@ void truncation_note_end(const struct request *r, const struct fs_result *res)
 	if (f == NULL || r->args.kind == REQUEST_WRITE_BACK)
 		return;
 	if (res->err == 0) {
+		if (f->truncation.state == TRUNCATION_FAILED && !f->may_be_mapped)
+			f->deferred_errno = 0;
 		f->truncation.may_overwrite &= is_alone;
 		set_state(r->mount, f, TRUNCATION_NONE);
 		return;
 	}
 	if (is_alone) /* perhaps no call waits for it */
-		f->deferred_errno = reply_errno_ino(res->err, true);
-	truncation_fail(r->mount, f);
+		file_defer_error(f, reply_errno_ino(res->err, true));
+	if (is_alone || !is_about_arguments(res->err))
+		truncation_fail(r->mount, f);
 }
 
 /* ---- questions of the kernel ---- */
@@ -210,10 +220,10 @@ void truncation_show(struct mount *m, struct fs_attr *attr)
 	        m->truncations.pending != NULL ? inode_find(&m->inodes, attr->ino) : NULL;
 	struct truncation *t = i != NULL ? find_newest(i) : NULL;
 
-	if (t == NULL)
+	if (t == NULL || (t->size == 0 && attr->size > 0)) /* another host has written since */
 		return;
 	attr->size = attr->blocks = 0;
-	if (t->mtime_ns != attr->mtime_ns) /* another host has set it since */
+	if (t->mtime_ns != attr->mtime_ns)
 		return;
 	if (t->shown_ns == 0)
 		t->shown_ns = (int64_t)m->shell->date_ns(m);

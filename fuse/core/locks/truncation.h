@@ -7,7 +7,7 @@
  *   another file's overwrite is applied                     PENDING   -> OVERTAKEN
  *   a change through this file, or the truncation, fails    PENDING   -> FAILED
  *
- * After an error the old contents stay, unless a later change through that file succeeds.
+ * After an error such as ENOSPC the old contents stay, unless a later change through that file succeeds.
  *
  * The nodes decide what is left to empty (store/ops/files/emptying.h). An *overwrite* is a first change that begins at
  * offset 0. Of two overlapping ones, the later replaces the whole file.

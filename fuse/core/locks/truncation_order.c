@@ -1,6 +1,7 @@
 /* Orders requests after the truncations of earlier open(2) calls. */
 #include "truncation_order.h"
 
+#include "locks.h"
 #include "truncation.h"
 
 #define FIRST_CHECK_MS 2u /* most waits are over by then, and have cost no question to /proc */
@@ -44,7 +45,7 @@ static bool ends_lock(const struct request *r)
 	const struct file *f = r->args.file;
 
 	if (request_is_barrier(r))
-		return f != NULL && f->is_released && r->inode->locks != NULL;
+		return f != NULL && f->is_released && locks_has_lock_of_file(f);
 	return r->args.op.kind == FS_OP_UNLOCK;
 }
 
@@ -68,20 +69,34 @@ static bool reads_contents_of(const struct request *r, const struct file *f)
 	return r->inode == f->inode && fs_op_has(op->kind, FS_READS_CONTENTS);
 }
 
+static bool syncs(const struct request *r, const struct file *f)
+{
+	return r->args.kind == REQUEST_FSYNC && r->inode == f->inode;
+}
+
+/* Two writes that are under way at the same time need no order, and could wait for each other. */
+static bool may_pass_writer(const struct request *r, const struct file *f)
+{
+	if (!fs_op_changes_contents(&r->args.op) || !has_writer(f->inode))
+		return false;
+	return !reads_contents_of(r, f) || f->inode->truncation == NULL;
+}
+
 static bool must_follow(const struct request *r, const struct file *f)
 {
 	const struct truncation *t = &f->truncation;
 
 	if (changes_contents_of(r, f))
 		return !truncation_can_carry(r);
-	if (r->args.file == f && r->args.ino != 0)
+	if ((r->args.file == f && r->args.ino != 0) || syncs(r, f))
 		return true;
 	if (!r->is_change && reads_contents_of(r, f))
 		return t->size > 0;
-	if (t->opened_ms > r->began_ms || (t->size == 0 && r->inode != f->inode))
+	if (t->opened_ms > r->began_ms)
 		return false;
-	/* Two writes that are under way at the same time need no order, and would wait for each other. */
-	return ends_lock(r) || (changes_files(r) && !has_writer(f->inode));
+	if (ends_lock(r))
+		return true;
+	return changes_files(r) && (t->size > 0 || r->inode == f->inode) && !may_pass_writer(r, f);
 }
 
 static bool comes_from_opener(const struct request *r, const struct file *f)

@@ -154,6 +154,12 @@ bool file_is_gone(struct mount *m, const struct fs_attr *attr)
 	return attr->nlink == 0 && (i == NULL || i->files == NULL);
 }
 
+/* The kernel reports no mmap(2). But it drops the pages at open(2), and writes back through the file that was mapped last. */
+bool file_may_change_pages(const struct file *f)
+{
+	return f->may_be_mapped && (f->flags & O_ACCMODE) == O_RDWR;
+}
+
 uint32_t file_kill_suid(uid_t uid)
 {
 	return uid != 0 ? FS_F_KILL_SUID : 0;

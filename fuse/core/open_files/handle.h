@@ -51,9 +51,12 @@ struct file {
 	uid_t uid;           /* the opening user; may be REQUESTER_UNKNOWN if read-only */
 	bool lacks_write;    /* at the latest check, the mount had no right to lock the file */
 	int deferred_errno;  /* of a change that no call could report: fsync(2) and close(2) fail with it */
+	bool has_synced_errno; /* fsync(2) has reported that, which it does only once */
 	/* How its writes without O_APPEND have extended the file; see is_append(). */
 	enum { EXTENDS_UNKNOWN, EXTENDS_AT_OFFSETS, EXTENDS_BY_APPENDING } extends;
-	const struct held_lock *fenced_by; /* see fencing_mark_files(); NULL: none */
+	uint64_t extends_locks_seq; /* mount.locks_seq when it last got EXTENDS_AT_OFFSETS */
+	bool may_be_mapped; /* the kernel has read pages through it */
+	pid_t mapper;       /* the thread for which it has last done so; 0: unknown */
 	struct truncation truncation;
 	struct reading reading;
 	bool was_read; /* by read(2) or one of its relatives */
@@ -108,6 +111,16 @@ bool file_is_gone(struct mount *m, const struct fs_attr *attr);
 
 /* FS_F_KILL_SUID if a write by `uid` must clear the set-id bits: only root's writes keep them. */
 uint32_t file_kill_suid(uid_t uid);
+
+/* Whether a changed page can come from a mapping of `f`. */
+bool file_may_change_pages(const struct file *f);
+
+/* Let fsync(2) and close(2) of `f` fail. */
+static inline void file_defer_error(struct file *f, int errnum)
+{
+	f->deferred_errno = errnum;
+	f->has_synced_errno = false;
+}
 
 /* Whether /proc cannot tell the two different open files apart. They must have the same inode. */
 bool file_looks_alike(const struct file *f, const struct file *other);

@@ -41,7 +41,7 @@ static bool continues(const struct read_call *c)
 {
 	const struct reading *r = c->reading;
 
-	return r->version != 0 && c->offset > r->start && c->offset <= r->next &&
+	return c->may_keep && r->version != 0 && c->offset > r->start && c->offset <= r->next &&
 	       !has_locked_since(c, r->locks_seq);
 }
 

@@ -6,7 +6,6 @@
 #include <string.h>
 #include "past_inodes.h"
 #include "../caches/kernel_cache.h"
-#include "../locks/truncation.h"
 #include "../../../src/base/mem.h"
 
 #define VERSIONS_MAX 8u    /* of one inode */
@@ -22,7 +21,7 @@ bool sized_reads_are_expected(const struct mount *m, const struct inode *i)
 {
 	if (i == NULL || i->kernel_size > SIZED_READ_BYTES_MAX || i->is_directory ||
 	    i->locks != NULL || i->optimistic_locks != NULL || i->pages != NULL || m->stale ||
-	    m->at != 0 || past_has(m, i->ino) || truncation_is_pending(i))
+	    m->at != 0 || past_has(m, i->ino))
 		return false;
 	for (const struct file *f = i->files; f != NULL; f = f->next)
 		if (may_get_sized_read(f))

@@ -5,7 +5,10 @@
 #include "../caches/pages.h"
 #include "../locks/fencing.h"
 #include "../locks/truncation.h"
+#include "../open_files/past_inodes.h"
 #include "../requests/request.h"
+
+#define UPDATES_MAX 32u /* files for one lock; each can cost a round trip */
 
 /* ---- before an unlock ---- */
 
@@ -41,7 +44,7 @@ bool lock_data_write_back(struct mount *m, const struct held_lock *l)
 		if (may_have_changed(m, l, p->inode))
 			pages_remove_for_lock(m, p);
 	}
-	return m->pages.n_awaited > 0 || m->pages.n_acknowledged > 0;
+	return mount_has_unwritten_pages(m);
 }
 
 /* ---- after a grant ---- */
@@ -54,47 +57,116 @@ static bool is_open_for_appending(const struct inode *i)
 	return false;
 }
 
-/* The program has the lock, so it must learn that even if a signal or a timeout ends this step. */
+/* read(2) and stat(2) ask the mount, but appends, mappings, sendfile(2) and copies use the size that the kernel has. */
+static bool uses_size_of_kernel(const struct file *f)
+{
+	return (f->flags & O_ACCMODE) != O_WRONLY || (f->flags & O_APPEND) != 0;
+}
+
+static bool is_known_to_be_current(const struct mount *m, const struct inode *i)
+{
+	const struct fs_op op = {.kind = FS_OP_GETATTR, .ino = i->ino};
+	struct fs_result res;
+
+	return client_answer_cached(m->client, &op, &res) && res.err == 0 &&
+	       res.attr.size == i->kernel_size && (i->pages == NULL || !i->pages->must_remove);
+}
+
+/* Whether thread `holder`, which has locked another file, may use outdated pages or an outdated size of `i`. A file that
+ * has had locks of its own is left to those. */
+static bool is_outdated_for(const struct mount *m, const struct inode *i, pid_t holder)
+{
+	if (i->files == NULL || i->is_directory || i->was_locked || past_has(m, i->ino) ||
+	    is_known_to_be_current(m, i))
+		return false;
+	for (const struct file *f = i->files; f != NULL; f = f->next)
+		if (uses_size_of_kernel(f) &&
+		    (f->pid == holder || file_has_lookalike_in(m, f, holder) != PROCESS_NO))
+			return true;
+	return false;
+}
+
+static void attributes_done(struct request *r, const struct fs_result *res);
+
+/* `after` is the inode that the search for other files has reached. */
+static void start_update(struct request *r, uint64_t ino, uint64_t after, unsigned n_done)
+{
+	request_start(r->mount, request_take(r),
+	              &(struct request_args){.kind = REQUEST_QUIET,
+	                                     .op = {.kind = FS_OP_GETATTR, .ino = ino},
+	                                     .done = attributes_done,
+	                                     .handles_errors = true,
+	                                     .ino = ino,
+	                                     .offset = after,
+	                                     .tries = n_done + 1});
+}
+
+/* The program has the lock, so it must learn that even if a signal or a timeout ends an update. */
+static void update_next_file(struct request *r, uint64_t after, unsigned n_done, int code)
+{
+	const struct inode *next = NULL;
+
+	for (const struct inode *i = r->mount->inodes.by_ino; i != NULL; i = i->hh.next)
+		if (i->ino > after && (next == NULL || i->ino < next->ino) &&
+		    is_outdated_for(r->mount, i, r->caller))
+			next = i;
+	if (next == NULL || n_done >= UPDATES_MAX || r->interrupted || code == RFS_ENOQUORUM)
+		request_reply_code(r, 0);
+	else
+		start_update(r, next->ino, next->ino, n_done);
+}
+
 static void update_done(struct request *r, const struct fs_result *res)
 {
+	struct inode *i = r->inode;
+	const bool is_open = res->err == 0 && i != NULL && i->files != NULL;
+
 	/* The kernel may have ignored the reply that has set kernel_size. */
-	if (res->err == 0 && r->args.size > 0 && r->args.size == r->inode->kernel_size &&
-	    is_open_for_appending(r->inode))
-		r->mount->shell->kernel.grow_file(r->mount, r->inode->ino, r->args.size);
-	else if (res->err == 0)
-		pages_tell_size(r->mount, r->inode, r->args.size);
-	request_reply_code(r, 0);
+	if (is_open && r->args.size > 0 && r->args.size == i->kernel_size && is_open_for_appending(i))
+		r->mount->shell->kernel.grow_file(r->mount, i->ino, r->args.size);
+	else if (is_open)
+		pages_tell_size(r->mount, i, r->args.size);
+	update_next_file(r, r->args.offset, r->args.tries, res->err);
 }
 
 static void attributes_done(struct request *r, const struct fs_result *res)
 {
 	struct request_args next = r->args;
+	struct inode *i = r->inode;
 
-	if (res->err != 0 || truncation_is_pending(r->inode)) {
-		request_reply_code(r, 0);
+	if (res->err != 0 || i == NULL || i->files == NULL || truncation_is_pending(i)) {
+		update_next_file(r, r->args.offset, r->args.tries, res->err);
 		return;
 	}
-	pages_update_for_lock(r->mount, r->inode, &res->attr, is_open_for_appending(r->inode));
+	pages_update_for_lock(r->mount, i, &res->attr, is_open_for_appending(i));
 	next.op = (struct fs_op){.kind = FS_OP_NONE};
 	next.done = update_done;
-	next.awaits_pages = true;
+	next.awaits_pages = r->mount->pages.n_awaited > 0;
 	next.size = res->attr.size;
 	request_start(r->mount, request_take(r), &next);
 }
 
-void lock_data_reply_to_grant(struct request *r)
+/* A database locks parts of its file, and calls fstat(2) next anyway. */
+static bool needs_update_of_locked_file(const struct request *r)
 {
 	const struct inode *i = r->inode;
-	const bool has_pages = i->pages != NULL && i->pages->was_read;
-	const struct request_args a = {.kind = REQUEST_QUIET,
-	                               .op = {.kind = FS_OP_GETATTR, .ino = i->ino},
-	                               .done = attributes_done,
-	                               .handles_errors = true,
-	                               .file = r->args.file};
 
+	if ((i->pages != NULL && i->pages->was_read) || is_open_for_appending(i))
+		return true;
+	return r->args.op.lock.size == 0 && !i->is_directory && uses_size_of_kernel(r->args.file) &&
+	       !is_known_to_be_current(r->mount, i);
+}
+
+void lock_data_reply_to_grant(struct request *r)
+{
+	struct inode *i = r->inode;
+
+	i->was_locked = true;
 	/* A lock that has stayed with this mount has had no other holder. */
-	if (r->source == SOURCE_CACHE || !(has_pages || is_open_for_appending(i)))
+	if (r->source == SOURCE_CACHE)
 		request_reply_code(r, 0);
+	else if (needs_update_of_locked_file(r))
+		start_update(r, i->ino, 0, 0);
 	else
-		request_start(r->mount, request_take(r), &a);
+		update_next_file(r, 0, 0, 0);
 }

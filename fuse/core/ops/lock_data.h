@@ -2,7 +2,7 @@
  * the mount updates these when a lock passes between hosts:
  *   - Before an unlock, it writes back the pages that the holder may have changed.
  *   - After a grant, it removes the outdated pages of the locked file, and corrects the size at which the kernel
- *     believes that the next append begins.
+ *     believes that the next append begins. It does the same for the holder's other open files, if they have changed.
  *
  * While this host has fcntl(2) locks of a mapped file, no other host can lock that file (FS_F_MAPPED). So LMDB and
  * SQLite's WAL keep their pages. */

@@ -237,7 +237,7 @@ void file_release(struct mount *m, struct file *f)
 	f->is_released = true;
 	a.awaits_pages = begin_write_back(m, f);
 	if (f->truncation.state == TRUNCATION_PENDING || a.awaits_pages ||
-	    (f->inode->locks != NULL && m->truncations.pending != NULL)) {
+	    (m->truncations.pending != NULL && locks_has_lock_of_file(f))) {
 		a.ino = f->inode->ino;
 		request_start(m, NULL, &a);
 	} else {
@@ -319,7 +319,7 @@ static void write_done(struct request *r, const struct fs_result *res)
 /* The kernel does not pass RWF_APPEND on. It sends such a write to the end of the file that it knows, where another host
  * may have written. Only /proc shows the flag, and asking for each write would slow all sequential writers. So the mount
  * stops asking when a program has extended existing contents at an offset of its own: such a program must be the only
- * one that extends the file anyway. */
+ * one that extends the file anyway, until the next lock. */
 static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t offset)
 {
 	const struct mount *m = mount_of(req);
@@ -329,9 +329,11 @@ static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t 
 		return false;
 	if ((fi->flags & O_APPEND) != 0)
 		return true;
-	if (f == NULL || f->inode == NULL || f->extends == EXTENDS_AT_OFFSETS || m->shell->processes->appends == NULL)
+	if (f == NULL || f->inode == NULL || m->shell->processes->appends == NULL)
 		return false;
-	if (f->extends == EXTENDS_UNKNOWN && offset < f->inode->kernel_size)
+	if (f->extends == EXTENDS_AT_OFFSETS && f->extends_locks_seq == m->locks_seq)
+		return false;
+	if (f->extends != EXTENDS_BY_APPENDING && offset < f->inode->kernel_size)
 		return false;
 	/* Most small files get one write, just after they were created or truncated. */
 	if (offset == 0 && (f->flags & (O_TRUNC | O_EXCL)) != 0)
@@ -340,8 +342,10 @@ static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t 
 		f->extends = EXTENDS_BY_APPENDING;
 		return true;
 	}
-	if (f->extends == EXTENDS_UNKNOWN && offset > 0)
+	if (f->extends != EXTENDS_BY_APPENDING && offset > 0) {
 		f->extends = EXTENDS_AT_OFFSETS;
+		f->extends_locks_seq = m->locks_seq;
+	}
 	return false;
 }
 
@@ -417,8 +421,12 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 static void fsync_done(struct request *r, const struct fs_result *res)
 {
+	struct file *f = r->args.file;
+	const int errnum = f->has_synced_errno ? 0 : f->deferred_errno;
+
 	(void)res;
-	request_reply_code(r, r->args.file->deferred_errno);
+	f->has_synced_errno = true;
+	request_reply_code(r, errnum);
 }
 
 void op_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)

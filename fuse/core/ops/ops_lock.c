@@ -24,17 +24,46 @@
 
 /* ---- the mount's own UNLOCK ---- */
 
+/* Returns the lock that the UNLOCK `op` ends, if its program has already released all of it; otherwise NULL. */
+static struct held_lock *find_released(struct mount *m, const struct fs_op *op)
+{
+	const struct inode *i = inode_find(&m->inodes, op->ino);
+	struct held_lock *l = i != NULL ? held_lock_find(i, op->lock_owner, lock_op_is_of_bytes(op)) : NULL;
+
+	return l != NULL && held_lock_is_released(l) ? l : NULL;
+}
+
+/* A signal or a timeout can end a program's wait for its pages, but the lock must still outlast these. */
+static bool must_follow_pages(struct mount *m, const struct fs_op *op)
+{
+	return op->kind == FS_OP_UNLOCK && mount_has_unwritten_pages(m) && find_released(m, op) != NULL;
+}
+
+static void forget_if_lost(struct mount *m, const struct fs_op *op)
+{
+	struct held_lock *l = find_released(m, op);
+
+	if (l != NULL && l->lost)
+		held_lock_give_up(m, l);
+}
+
 static void own_unlock_done(struct request *r, const struct fs_result *res)
 {
-	if (res->value == 0 && r->inode != NULL)
+	if (res->err == 0 && res->value == 0 && r->inode != NULL)
 		held_lock_note_unlocked(r->mount, r->inode, &r->args.op, res->index);
+	forget_if_lost(r->mount, &r->args.op);
 }
 
 void lock_start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid)
 {
+	const struct request_args a = {.op = *op,
+	                               .done = own_unlock_done,
+	                               .handles_errors = true,
+	                               .awaits_pages = must_follow_pages(m, op),
+	                               .uid = uid};
+
 	rfs_check(op->kind == FS_OP_UNLOCK);
-	request_start(m, NULL,
-	              &(struct request_args){.op = *op, .done = own_unlock_done, .uid = uid});
+	request_start(m, NULL, &a);
 }
 
 static struct fs_op unlock_all_op(const struct inode *i, const struct held_lock *l)
@@ -70,6 +99,18 @@ static void give_up_lost_lock(struct mount *m, struct held_lock *l)
 	held_lock_give_up(m, l);
 	if (was_broken)
 		lock_start_own_unlock(m, &unlock, uid);
+}
+
+/* The program has released the lost lock `l`, but its file stays open. Takes `l`. */
+static void release_lost_lock(struct mount *m, struct held_lock *l)
+{
+	const struct fs_op unlock = unlock_all_op(l->file->inode, l);
+
+	buf_clear(&l->ranges);
+	if (!mount_has_unwritten_pages(m))
+		give_up_lost_lock(m, l);
+	else if (!locks_has_own_unlock(l->file->inode, &unlock))
+		lock_start_own_unlock(m, &unlock, l->file->uid);
 }
 
 /* ---- locking ---- */
@@ -197,7 +238,9 @@ static void unlock_done(struct request *r, const struct fs_result *res)
 	rfs_check(r->args.op.kind == FS_OP_UNLOCK && r->inode != NULL);
 	if (res->err == 0 && res->value == 0)
 		held_lock_note_unlocked(r->mount, r->inode, &r->args.op, res->index);
-	if (!is_over && !locks_has_own_unlock(r->inode, &r->args.op))
+	if (is_over)
+		forget_if_lost(r->mount, &r->args.op);
+	else if (!locks_has_own_unlock(r->inode, &r->args.op))
 		lock_start_own_unlock(r->mount, &r->args.op, r->uid);
 	request_reply_code(r, r->args.close_errno);
 }
@@ -216,13 +259,14 @@ static void unlock_process(struct mount *m, fuse_req_t req, struct file *f, uint
 	                  &(struct fs_op){FS_OP_UNLOCK, FS_F_LOCK_BYTES, .lock_owner = owner});
 	if (l == NULL || l->lost) {
 		if (l != NULL)
-			give_up_lost_lock(m, l);
+			release_lost_lock(m, l);
 		(void)send_reply_err(req, errnum);
 		return;
 	}
 	lost_locks_note_release(m, l);
 	buf_clear(&l->ranges);
 	a.op = unlock_all_op(f->inode, l);
+	a.awaits_pages = must_follow_pages(m, &a.op);
 	if (m->closing || fuse_req_interrupted(req)) {
 		lock_start_own_unlock(m, &a.op, requester_of(req).uid);
 		(void)send_reply_err(req, errnum);
@@ -285,6 +329,7 @@ static void ask_cluster(fuse_req_t req, struct file *f, const struct fs_op *op)
 	const struct request_args a = {.op = *op,
 	                               .done = op->kind == FS_OP_UNLOCK ? unlock_done : lock_done,
 	                               .handles_errors = true,
+	                               .awaits_pages = must_follow_pages(mount_of(req), op),
 	                               .file = f};
 
 	rfs_check(op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK);
@@ -313,7 +358,7 @@ static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 		lock_ranges_remove(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
 	}
 	if (l != NULL && l->lost && l->ranges.len == 0)
-		give_up_lost_lock(mount_of(req), l);
+		release_lost_lock(mount_of(req), l);
 	if (!is_held && !has_request_of_owner(f->inode, op))
 		(void)send_reply_err(req, 0);
 	else
@@ -334,7 +379,7 @@ static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
 	const struct mount *m = mount_of(req);
 	const bool was_sent = m->resumed != NULL && m->resumed->change != 0;
 
-	if (l != NULL && l->lost)
+	if (l != NULL && l->lost && !held_lock_is_released(l))
 		(void)send_reply_err(req, errno_of_lost_lock(l, op));
 	else if (past_has(m, op->ino) && (op->flags & FS_F_LOCK_SHARED) != 0)
 		(void)send_reply_err(req, 0); /* the past has no writers */

@@ -260,6 +260,10 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse
 		return;
 	}
 	c = call_of(req, &a);
+	if (fi->lock_owner == 0) {
+		a.file->may_be_mapped = true;
+		a.file->mapper = c.tid;
+	}
 	if (fi->lock_owner != 0 && past_has(c.mount, ino)) {
 		/* The open file keeps no copy of an old version (reading.h). That version never changes, and it must
 		 * become unreadable as soon as `raftctl destroy` erases it. */

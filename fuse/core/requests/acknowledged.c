@@ -41,7 +41,7 @@ static bool depends_on(const struct request *r, const struct request *earlier)
 bool acknowledged_holds_back(const struct request *r)
 {
 	if (r->args.awaits_pages)
-		return r->mount->pages.n_awaited > 0 || r->mount->pages.n_acknowledged > 0;
+		return mount_has_unwritten_pages(r->mount);
 	if (r->own || r->mount->pages.n_acknowledged == 0)
 		return false;
 	if (r->args.kind == REQUEST_WRITE_BACK && !request_is_barrier(r)) /* it has had its turn */

@@ -90,8 +90,11 @@ static bool is_overdue_in_queue(struct request *r)
 
 static bool is_stopping_unreported(const struct request *r, uint64_t now)
 {
-	return !r->interrupted && progress_has_no_signals(r) &&
-	       now - r->began_ms >= NO_SIGNALS_MS && is_caller_stopping(r);
+	/* An exit can need many requests, so the time belongs to the outage. */
+	const bool has_waited = now - r->began_ms >= NO_SIGNALS_MS ||
+	                        client_outage_ms(r->mount->client) >= NO_SIGNALS_MS;
+
+	return !r->interrupted && progress_has_no_signals(r) && has_waited && is_caller_stopping(r);
 }
 
 static bool end_if_outage_requires(struct request *r)

@@ -170,7 +170,8 @@ void request_end(struct request *r, const struct fs_result *res)
 	struct mount *m = r->mount;
 	struct inode *i = r->inode;
 	struct file *f = r->args.file;
-	const bool may_end_truncation = fs_op_changes_contents(&r->args.op) || request_is_barrier(r);
+	const bool may_end_truncation = r->loss != LOSS_OF_TRUNCATION &&
+	                                (fs_op_changes_contents(&r->args.op) || request_is_barrier(r));
 	const uint64_t truncated = r->args.kind == REQUEST_TRUNCATION && f != NULL ? f->handle : 0;
 	const bool was_acknowledged = r->args.is_acknowledged;
 	struct fs_result shown = *res;

@@ -35,6 +35,7 @@ struct known_name {
 struct inode {
 	uint64_t ino;
 	bool is_directory;       /* see file_attach_directory() */
+	bool was_locked;         /* since it was opened */
 	bool nameless;           /* created with O_TMPFILE, and not linked yet */
 	bool kept;               /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
 	bool has_no_name;        /* another host has removed it */

@@ -305,6 +305,12 @@ static inline void mount_update_confirmations(struct mount *m)
 	                                             m->kernel_cache.hold_until_ms != 0);
 }
 
+/* Whether a request with `awaits_pages` has to wait. */
+static inline bool mount_has_unwritten_pages(const struct mount *m)
+{
+	return m->pages.n_awaited > 0 || m->pages.n_acknowledged > 0;
+}
+
 static inline bool mount_is_stopping(const struct mount *m)
 {
 	return m->on_request_ended != NULL;

@@ -7,8 +7,9 @@ import resource
 import signal
 from itertools import product
 
+from callers import all_wait
 from harness import check, equal, limit, wait_for
-from lock_holders import Holder
+from lock_holders import Holder, continue_in_child
 from mappings import MAPPABLE, SIZE, load, map_shared, map_without_reading, msync, send_page, store, unmap
 from outage_site import SHORT_SESSION_MS, OutageSite
 
@@ -76,6 +77,7 @@ def leave_changed_page_to_another_program(site):
         wait_for(lambda: other(store, shared + 8, b"two") or other(msync, shared) and (site.there / data).read_bytes()[8:11] == b"two",
                  10, "the other program's change to arrive")
         equal(beginning(site.there / data), b"old", "the bytes that the holder has changed in that page")
+        equal([other(msync, shared), other(msync, shared)][1], None, "msync after it has reported the error")
 
 
 def write_as_another_program(site):
@@ -86,6 +88,47 @@ def write_as_another_program(site):
         yield locked
         equal([app(msync, address), holder(os.mkdir, site.here / "d")], [None, "ESTALE"], "msync, and a change by the holder")
         equal(beginning(site.there / data), b"own", "the other program's file")
+
+
+def map_and_close(path):
+    """As C programs do."""
+    fd = os.open(path, os.O_RDWR)
+    address = map_shared(fd)
+    os.close(fd)
+    return address
+
+
+def write_through_mapping_of_parent(site):
+    locked, data = create(site, "child-lock"), create(site, "child.map")
+    with Holder(site.here / locked, how=None) as app:
+        address = app(map_and_close, site.here / data)
+        app(continue_in_child)
+        app.fd = app(os.open, site.here / locked, os.O_RDWR)
+        app.lock(fcntl.LOCK_EX)
+        yield locked
+        (site.there / data).write_text("new".ljust(SIZE))
+        app(store, address, b"own")
+        equal(app(msync, address), "EIO", "msync in the child")
+    equal(beginning(site.there / data), b"new", "the file that the child has mapped")
+
+
+def keep_lock_by_mapping(site):
+    locked = create(site, "kept.map")
+    with Holder(site.here / locked) as app:
+        app(map_shared, app.fd)
+        app(os.close, app.fd)
+        yield locked
+        equal(app(os.mkdir, site.here / "kept"), "ESTALE", "a change by a holder without a descriptor")
+
+
+def write_beside_holder_without_mapping(site):
+    locked, data = create(site, "unmapped-lock"), create(site, "unmapped.map")
+    with Holder(site.here / locked) as holder, Holder(site.here / data, how=None) as app:
+        holder(os.open, site.here / data, os.O_RDWR)
+        yield locked
+        address = app(map_shared, app.fd)
+        app(store, address, b"own")
+        equal([app(msync, address), beginning(site.there / data)], [None, b"own"], "msync by another program, and its file")
 
 
 def load_in_child(fd):
@@ -125,8 +168,9 @@ def scenarios(site):
     yield from ((case[0], write_through_mapping(site, *case)) for case in product(kinds, ("locked", "other"), SAVES))
     yield from ((case[0], read_locked_file(site, *case)) for case in product(kinds, READS, ("locked", "new")))
     yield from ((kind, exit_with_changed_page(site, kind)) for kind in kinds)
-    yield "flock", write_as_another_program(site)
-    yield "flock", leave_changed_page_to_another_program(site)
+    for scenario in (write_as_another_program, leave_changed_page_to_another_program, write_through_mapping_of_parent,
+                     keep_lock_by_mapping, write_beside_holder_without_mapping):
+        yield "flock", scenario(site)
 
 
 def write_as_next_holder(site, kind, name):
@@ -156,3 +200,56 @@ def test_pages_after_a_cut(env):
         site.end_outage()
         for _, _, scenario in begun:
             next(scenario, None)
+
+
+def store_and(address, function, *args):
+    store(address, b"own")
+    function(*args)
+
+
+def exit_in_child(path, source):
+    """As the job of flock(1): it changes a page when `source` becomes readable, and exits before its parent."""
+    mapped, is_mapped = os.pipe()
+    if child := os.fork():
+        os.read(mapped, 1)
+        return child
+    address = map_and_close(path)
+    os.write(is_mapped, b".")
+    os.read(source, 1)
+    store(address, b"own")
+    os._exit(0)
+
+
+def wait_and_exit(child):
+    os.waitpid(child, 0)
+    os._exit(0)
+
+
+@limit(120)
+def test_a_holder_that_ends_in_a_cut_leaves_no_pages_to_the_next_holder(env):
+    with OutageSite(env, MAPPABLE, session_ms=SHORT_SESSION_MS) as site:
+        apps, (source, go) = {}, os.pipe()
+        for kind, end in product(("flock", "lockf"), ("exit", "kill-in-unlock", "job")):
+            name = f"{kind}-{end}"
+            app = apps[name] = Holder(site.here / create(site, name), kind)
+            site.callers.append(app)
+            app.kind, app.way, data = kind, end, site.here / create(site, f"{name}.map")
+            if end == "job":
+                app.begin(wait_and_exit, app(exit_in_child, data, source))
+            else:
+                app.address = app(map_and_close, data)
+        site.cut()
+        os.write(go, b"..")
+        for app in apps.values():
+            if app.way != "job":
+                app.begin(store_and, app.address, *((os._exit, 0) if app.way == "exit" else (app.call, app.fd, fcntl.LOCK_UN)))
+        all_wait({name: app for name, app in apps.items() if app.way == "kill-in-unlock"})
+        for name, app in apps.items():
+            if app.way == "kill-in-unlock":
+                app.signal(signal.SIGKILL)
+            app.exit_code(name, 15)
+        for name, app in apps.items():
+            with Holder(site.there / name, app.kind):
+                (site.there / f"{name}.map").write_text("new".ljust(SIZE))
+        site.end_outage()
+        equal({name: beginning(site.here / f"{name}.map") for name in apps}, dict.fromkeys(apps, b"new"), "the files")

@@ -15,11 +15,11 @@ static struct emptying drop_old_bytes(const struct store_inode *n, uint64_t vers
 
 static bool replaces_all(const struct fs_emptying *wanted, const struct store_inode *n)
 {
-	const bool was_changed_in_place =
-	        n->rewritten_at > wanted->version && n->truncated_at <= wanted->version;
+	const bool has_old_bytes = (wanted->flags & FS_EMPTY_OLD_BYTES) != 0 && wanted->size > 0 &&
+	                           n->truncated_at <= wanted->version;
 
 	return n->overwritten_at > wanted->version ||
-	       ((wanted->flags & FS_EMPTY_OLD_BYTES) != 0 && was_changed_in_place);
+	       (has_old_bytes && n->rewritten_at > wanted->version);
 }
 
 static bool always_empties(const struct store *s, const struct fs_op *op)
