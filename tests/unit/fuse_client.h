@@ -1,6 +1,6 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
  * All are empty, except client_set_uid(), client_set_source(),
- * client_get_opts() and client_session(). */
+ * client_protocol_version(), client_get_opts() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
@@ -158,9 +158,11 @@ void client_bind_to_session(struct client_req *)
 {
 }
 
+static uint32_t cluster_protocol = FS_VERSION_MAX;
+
 uint32_t client_protocol_version(const struct client *)
 {
-	return FS_VERSION_MAX;
+	return cluster_protocol;
 }
 
 void client_on_top(struct client *c, client_top_cb cb, void *ctx)

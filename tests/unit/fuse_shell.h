@@ -10,6 +10,7 @@ static uint64_t shell_ms = 1000000, timer_due_ms[MOUNT_TIMERS];
 static pid_t child_pid, parent_pid; /* the only two processes that are parent and child */
 /* The answer whenever the mount asks whether a process has a file open. */
 static enum process_answer descriptor_answer = PROCESS_UNKNOWN;
+static bool threads_are_idle; /* the answer of has_handled_reply() */
 
 static uint64_t now_ms(const struct mount *m)
 {
@@ -36,14 +37,12 @@ static inline void run_timer(struct mount *m, enum mount_timer timer)
 	mount_on_timer(m, timer);
 }
 
-static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
-                                          unsigned *budget)
+static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags)
 {
 	(void)m;
 	(void)tid;
 	(void)ino;
 	(void)flags;
-	(void)budget;
 	return descriptor_answer;
 }
 
@@ -66,6 +65,11 @@ static pid_t find_newest(const struct mount *m)
 	return 0;
 }
 
+static bool has_handled_reply(const struct mount *, pid_t, uint64_t *)
+{
+	return threads_are_idle;
+}
+
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 {
 	(void)m;
@@ -83,6 +87,7 @@ static const struct mount_processes process_questions = {
         .descends_from = descends_from,
         .get_ids = get_ids,
         .newest = find_newest,
+        .has_handled_reply = has_handled_reply,
         .signals = read_signals,
         .is_exiting = is_exiting,
 };

@@ -12,12 +12,15 @@
 #include "../../fuse/core/ops/ops.h"
 #include "../../fuse/core/requests/request.h"
 #include "../../fuse/core/locks/truncation.h"
+#include "../../fuse/core/locks/truncation_order.h"
 #include "../../fuse/core/open_files/writing.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/writers.h"
 
 #define INO  12u
 #define SENT 16
+
+#define EMPTIES_AND_OVERWRITES (FS_EMPTY_OLD_BYTES | FS_EMPTY_OVERWRITES)
 
 static struct mount m;
 static struct mount_options options = {.timeout_ms = 10000};
@@ -96,6 +99,13 @@ static void expect_sent(size_t i, enum fs_op_kind kind, uint32_t flags)
 	ck_assert_uint_eq(sent[i].op.flags, flags);
 }
 
+/* Expect a WRITE that carries this part of an O_TRUNC (enum fs_emptying_flag). */
+static void expect_write(size_t i, uint32_t emptying)
+{
+	expect_sent(i, FS_OP_WRITE, 0);
+	ck_assert_uint_eq(sent[i].op.emptying.flags, emptying);
+}
+
 /* ---- the kernel ---- */
 
 /* ended[mark]: the result of the request that was started with this mark; 1: it has no result
@@ -121,12 +131,18 @@ static void start(struct file *f, size_t mark, const struct fs_op *op, bool fsyn
 	request_start(&m, NULL, &a);
 }
 
-static void start_write(struct file *f, size_t mark)
+static void start_write_at(struct file *f, size_t mark, uint64_t offset)
 {
 	start(f, mark,
-	      &(struct fs_op){
-	              .kind = FS_OP_WRITE, .ino = INO, .write = {.data = "x", .data_len = 1}},
+	      &(struct fs_op){.kind = FS_OP_WRITE,
+	                      .ino = INO,
+	                      .write = {.offset = offset, .data = "x", .data_len = 1}},
 	      false);
+}
+
+static void start_write(struct file *f, size_t mark)
+{
+	start_write_at(f, mark, 0);
 }
 
 static void start_read(struct file *f, size_t mark)
@@ -163,6 +179,7 @@ static void setup(void)
 	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .shell = &test_shell};
 	n_sent = 0;
 	answered_version = 8;
+	cluster_protocol = FS_VERSION_MAX;
 }
 
 static void teardown(void)
@@ -180,10 +197,11 @@ START_TEST(test_the_first_write_carries_the_truncation_and_the_second_does_not)
 	struct file *f = open_truncating();
 
 	start_write(f, 0);
-	expect_sent(0, FS_OP_WRITE, FS_F_TRUNC);
+	expect_write(0, EMPTIES_AND_OVERWRITES);
+	ck_assert(sent[0].op.emptying.version == 7 && sent[0].op.emptying.size == 5);
 	answer(0, 0);
 	start_write(f, 1);
-	expect_sent(1, FS_OP_WRITE, 0);
+	expect_write(1, 0);
 	answer(1, 0);
 	ck_assert(ended[0] == 0 && ended[1] == 0);
 }
@@ -197,7 +215,7 @@ START_TEST(test_a_write_that_races_the_first_one_waits_for_its_answer)
 	start_write(f, 1);
 	ck_assert_uint_eq(n_sent, 1);
 	answer(0, 0);
-	expect_sent(1, FS_OP_WRITE, 0);
+	expect_write(1, 0);
 	ck_assert_mem_eq(sent[1].op.write.data, "x", 1);
 	answer(1, 0);
 	ck_assert_int_eq(ended[1], 0);
@@ -212,7 +230,7 @@ START_TEST(test_a_failed_first_write_leaves_the_truncation_to_the_next)
 	start_write(f, 1);
 	answer(0, -ENOSPC);
 	ck_assert_int_eq(ended[0], -ENOSPC);
-	expect_sent(1, FS_OP_WRITE, FS_F_TRUNC);
+	expect_write(1, EMPTIES_AND_OVERWRITES);
 	answer(1, 0);
 	ck_assert_int_eq(ended[1], 0);
 }
@@ -241,14 +259,35 @@ START_TEST(test_a_truncation_that_is_sent_alone_names_the_user_who_opened_the_fi
 }
 END_TEST
 
-START_TEST(test_a_read_through_another_handle_does_not_truncate)
+START_TEST(test_a_read_through_another_handle_waits_for_the_first_write)
 {
-	struct file *other;
+	struct file *f = open_truncating();
 
-	(void)open_truncating();
-	other = open_plain();
-	start_read(other, 0);
-	expect_sent(0, FS_OP_READ, 0);
+	start_read(open_plain(), 0);
+	ck_assert_uint_eq(n_sent, 0);
+	start_write(f, 1);
+	expect_write(0, EMPTIES_AND_OVERWRITES);
+	ck_assert_uint_eq(n_sent, 1);
+	answer(0, 0);
+	expect_sent(1, FS_OP_READ, 0);
+}
+END_TEST
+
+START_TEST(test_the_timer_sends_a_truncation_that_no_write_has_carried)
+{
+	const uint64_t opened_ms = shell_ms;
+	struct file *f = open_truncating();
+
+	truncation_order_watch(&m);
+	start_read(open_plain(), 0);
+	while (n_sent == 0)
+		run_timer(&m, MOUNT_TIMER_TRUNCATIONS);
+	ck_assert_uint_lt(shell_ms - opened_ms, 500);
+	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED);
+	answer(0, 0);
+	expect_sent(1, FS_OP_READ, 0);
+	start_write(f, 1);
+	expect_write(2, FS_EMPTY_OVERWRITES);
 }
 END_TEST
 
@@ -262,42 +301,66 @@ START_TEST(test_a_write_through_another_handle_comes_after_the_truncation)
 	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED);
 	ck_assert(sent[0].op.version == 7 && sent[0].op.attr.size == 5);
 	answer(0, 0);
-	expect_sent(1, FS_OP_WRITE, 0);
+	expect_write(1, 0);
 	ck_assert_uint_eq(sent[1].op.write.data_len, 1);
 }
 END_TEST
 
-START_TEST(test_two_truncating_handles_write_one_after_the_other_with_a_truncation_each)
+START_TEST(test_two_truncating_handles_write_one_after_the_other_with_an_overwrite_each)
 {
 	struct file *a = open_truncating(), *b = open_truncating();
 
 	start_write(a, 0);
 	start_write(b, 1);
-	expect_sent(0, FS_OP_WRITE, FS_F_TRUNC);
+	expect_write(0, EMPTIES_AND_OVERWRITES);
 	ck_assert_uint_eq(n_sent, 1);
 	answer(0, 0);
-	expect_sent(1, FS_OP_WRITE, FS_F_TRUNC);
-	ck_assert_uint_eq(sent[1].op.write.data_len, 1);
+	expect_write(1, FS_EMPTY_OVERWRITES);
+	ck_assert(sent[1].op.emptying.version == 7 && sent[1].op.write.data_len == 1);
 }
 END_TEST
 
-START_TEST(test_a_superseded_truncation_is_sent_only_with_a_first_write)
+START_TEST(test_only_the_first_of_the_writers_of_parts_empties_the_file)
+{
+	struct file *a = open_truncating(), *b = open_truncating();
+
+	start_write_at(a, 0, 100);
+	expect_write(0, FS_EMPTY_OLD_BYTES);
+	answer(0, 0);
+	start_write_at(b, 1, 200);
+	expect_write(1, 0);
+}
+END_TEST
+
+START_TEST(test_the_first_write_to_a_created_file_is_an_overwrite)
+{
+	struct file *f = file_new(&m, INO, O_WRONLY | O_TRUNC, 100);
+
+	truncation_begin_created(f, &(struct fs_attr){.version = 7});
+	ck_assert(!truncation_is_pending(f->inode));
+	start_write(f, 0);
+	expect_write(0, FS_EMPTY_OVERWRITES);
+}
+END_TEST
+
+START_TEST(test_in_protocol_9_a_superseded_truncation_is_sent_only_with_a_first_write)
 {
 	struct file *a = open_truncating(), *b = open_truncating(), *c = open_truncating(),
 	            *d = file_new(&m, INO, O_WRONLY, 100);
 
+	cluster_protocol = FS_VERSION_1_3;
 	start_write(b, 0);
 	answer(0, 0);
-	ck_assert(!truncation_is_pending_for(a->inode, 100));
+	ck_assert(!truncation_is_pending(a->inode));
 	start_flush(a, 1);
 	ck_assert_int_eq(ended[1], 0);
 	/* `c` was opened with O_TRUNC before this write through `d`. So the first write through `c`
-	 * must not truncate the file any more. */
+	 * must not truncate the file any more. In later protocol versions, the nodes decide that. */
 	start_write(d, 2);
-	expect_sent(1, FS_OP_WRITE, 0);
+	expect_write(1, 0);
 	answer(1, 0);
 	start_write(c, 3);
-	expect_sent(2, FS_OP_WRITE, 0);
+	expect_write(2, 0);
 	answer(2, 0);
 	a = open_truncating();
 	b = open_truncating();
@@ -358,7 +421,7 @@ START_TEST(test_nothing_but_a_change_sends_a_truncation_that_has_failed)
 	start_fsync(f, 1);
 	start_flush(f, 2);
 	start_write(open_plain(), 3);
-	expect_sent(1, FS_OP_WRITE, 0);
+	expect_write(1, 0);
 	answer(1, 0);
 	file_release(&m, f);
 	ck_assert_uint_eq(n_sent, 2);
@@ -371,7 +434,7 @@ START_TEST(test_a_lost_lock_of_a_truncation_does_not_fail_the_write_of_another_f
 
 	start_write(open_plain(), 0);
 	answer(0, -ESTALE);
-	expect_sent(1, FS_OP_WRITE, 0);
+	expect_write(1, 0);
 	ck_assert_int_eq(f->truncation.state, TRUNCATION_FAILED);
 }
 END_TEST
@@ -396,15 +459,76 @@ START_TEST(test_a_file_can_be_released_during_its_truncation)
 }
 END_TEST
 
-START_TEST(test_only_the_process_that_truncates_sees_the_size_it_made)
+START_TEST(test_the_size_is_0_until_the_truncation_has_ended)
+{
+	struct fs_attr pending = {.ino = INO, .size = 5, .blocks = 1}, ended_attr = pending;
+	struct file *f = open_truncating();
+
+	truncation_show(&m, &pending);
+	ck_assert(pending.size == 0 && pending.blocks == 0);
+	start_write(f, 0);
+	ck_assert(truncation_is_pending(f->inode));
+	answer(0, 0);
+	truncation_show(&m, &ended_attr);
+	ck_assert_uint_eq(ended_attr.size, 5);
+}
+END_TEST
+
+START_TEST(test_a_truncation_alone_keeps_the_mtime_that_was_shown)
+{
+	struct fs_attr shown = {.ino = INO};
+	struct file *f = open_truncating();
+
+	truncation_show(&m, &shown);
+	ck_assert_int_eq(shown.mtime_ns, (int64_t)date_ns(&m));
+	shell_ms++;
+	start_flush(f, 0);
+	ck_assert_int_eq(sent[0].op.emptying.mtime_ns, shown.mtime_ns);
+}
+END_TEST
+
+START_TEST(test_in_protocol_9_each_overlapping_overwrite_has_the_old_flag)
+{
+	struct file *a = open_truncating(), *b = open_truncating();
+
+	cluster_protocol = FS_VERSION_1_3;
+	start_write(a, 0);
+	start_write(b, 1);
+	for (size_t i = 0; i < 2; i++) {
+		ck_assert_uint_eq(n_sent, i + 1);
+		expect_sent(i, FS_OP_WRITE, FS_F_TRUNC);
+		ck_assert_uint_eq(fs_op_version(&sent[i].op), FS_VERSION_1_3);
+		answer(i, 0);
+	}
+	start_write(b, 2);
+	expect_write(2, 0);
+}
+END_TEST
+
+START_TEST(test_in_protocol_9_only_an_overwrite_carries_the_truncation)
 {
 	struct file *f = open_truncating();
 
-	ck_assert(truncation_is_pending_for(f->inode, 100));
-	ck_assert(!truncation_is_pending_for(f->inode, 200));
-	start_write(f, 0);
+	cluster_protocol = FS_VERSION_1_3;
+	truncation_show(&m, &(struct fs_attr){.ino = INO});
+	start_write_at(f, 0, 100);
+	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED);
 	answer(0, 0);
-	ck_assert(!truncation_is_pending_for(f->inode, 100));
+	expect_write(1, 0);
+	ck_assert_uint_eq(fs_op_version(&sent[0].op), FS_VERSION_1_3);
+	ck_assert_uint_eq(fs_op_version(&sent[1].op), FS_VERSION_1_3);
+}
+END_TEST
+
+START_TEST(test_in_protocol_9_any_write_carries_a_truncation_that_has_failed)
+{
+	struct file *f = open_truncating();
+
+	cluster_protocol = FS_VERSION_1_3;
+	start_write(f, 0);
+	answer(0, -ENOSPC);
+	start_write_at(f, 1, 100);
+	expect_sent(1, FS_OP_WRITE, FS_F_TRUNC);
 }
 END_TEST
 
@@ -576,11 +700,14 @@ int main(void)
 	tcase_add_test(t, test_a_failed_first_write_leaves_the_truncation_to_the_next);
 	tcase_add_test(t, test_a_read_through_the_handle_truncates_first);
 	tcase_add_test(t, test_a_truncation_that_is_sent_alone_names_the_user_who_opened_the_file);
-	tcase_add_test(t, test_a_read_through_another_handle_does_not_truncate);
+	tcase_add_test(t, test_a_read_through_another_handle_waits_for_the_first_write);
+	tcase_add_test(t, test_the_timer_sends_a_truncation_that_no_write_has_carried);
 	tcase_add_test(t, test_a_write_through_another_handle_comes_after_the_truncation);
 	tcase_add_test(
-	        t, test_two_truncating_handles_write_one_after_the_other_with_a_truncation_each);
-	tcase_add_test(t, test_a_superseded_truncation_is_sent_only_with_a_first_write);
+	        t, test_two_truncating_handles_write_one_after_the_other_with_an_overwrite_each);
+	tcase_add_test(t, test_only_the_first_of_the_writers_of_parts_empties_the_file);
+	tcase_add_test(t, test_the_first_write_to_a_created_file_is_an_overwrite);
+	tcase_add_test(t, test_in_protocol_9_a_superseded_truncation_is_sent_only_with_a_first_write);
 	tcase_add_test(t, test_a_truncation_does_not_overtake_a_file_that_was_opened_after_it);
 	tcase_add_test(t, test_a_close_without_a_write_truncates_and_waits);
 	tcase_add_test(t, test_requests_that_wait_for_a_truncation_fail_with_it);
@@ -588,7 +715,11 @@ int main(void)
 	tcase_add_test(t, test_a_lost_lock_of_a_truncation_does_not_fail_the_write_of_another_file);
 	tcase_add_test(t, test_releasing_a_file_without_close_sends_its_truncation);
 	tcase_add_test(t, test_a_file_can_be_released_during_its_truncation);
-	tcase_add_test(t, test_only_the_process_that_truncates_sees_the_size_it_made);
+	tcase_add_test(t, test_the_size_is_0_until_the_truncation_has_ended);
+	tcase_add_test(t, test_a_truncation_alone_keeps_the_mtime_that_was_shown);
+	tcase_add_test(t, test_in_protocol_9_each_overlapping_overwrite_has_the_old_flag);
+	tcase_add_test(t, test_in_protocol_9_only_an_overwrite_carries_the_truncation);
+	tcase_add_test(t, test_in_protocol_9_any_write_carries_a_truncation_that_has_failed);
 	tcase_add_test(t, test_an_fsync_waits_only_for_earlier_changes);
 	tcase_add_test(t, test_an_fsync_with_nothing_under_way_ends_at_once);
 	tcase_add_test(t, test_an_fsync_sends_the_truncation);

@@ -15,6 +15,7 @@
 #include "../../fuse/core/ops/ops.h"
 #include "../../fuse/core/requests/request.h"
 #include "../../fuse/core/locks/truncation.h"
+#include "../../fuse/core/locks/truncation_order.h"
 #include "../../src/base/log.h"
 #include "../../src/model/fence.h"
 
@@ -263,6 +264,7 @@ static void setup(void)
 	n_sent = n_calls = 0;
 	context.pid = PID;
 	descriptor_answer = PROCESS_UNKNOWN;
+	threads_are_idle = true;
 }
 
 static void teardown(void)
@@ -369,13 +371,21 @@ START_TEST(test_a_child_of_a_lost_lock_does_not_use_the_lock_of_the_next_holder)
 }
 END_TEST
 
+static void run_truncation_timer_until_sent(void)
+{
+	for (const size_t before = n_sent; n_sent == before;)
+		run_timer(&m, MOUNT_TIMER_TRUNCATIONS);
+}
+
 START_TEST(test_a_closed_lock_ends_after_the_truncation_that_began_under_it)
 {
 	struct file *locked = locked_file(), *f = file_new(&m, INO, O_WRONLY | O_TRUNC, PID);
 	bool fails = _i == 1;
 
 	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
+	truncation_order_watch(&m);
 	file_release(&m, locked);
+	run_truncation_timer_until_sent();
 	ck_assert_uint_gt(expect_sent(1, FS_OP_SETATTR)->fence.len, 0);
 	answer(1, fails ? RFS_EUNKNOWN : 0, 0);
 	(void)expect_sent(2, FS_OP_UNLOCK);
@@ -394,7 +404,7 @@ START_TEST(test_a_write_under_a_lost_lock_does_not_send_the_truncation_of_anothe
 	ck_assert_int_eq(f->truncation.state, TRUNCATION_PENDING);
 	context.pid = f->pid;
 	(void)start_write(f, BOB);
-	ck_assert_uint_ne(expect_sent(1, FS_OP_WRITE)->flags & FS_F_TRUNC, 0);
+	ck_assert_uint_ne(expect_sent(1, FS_OP_WRITE)->emptying.flags & FS_EMPTY_OLD_BYTES, 0);
 }
 END_TEST
 
@@ -637,6 +647,50 @@ START_TEST(test_waiting_for_an_unlock_ends_with_the_timeout)
 }
 END_TEST
 
+/* ---- the order after a truncation ---- */
+
+static struct file *open_truncating(uint64_t ino, pid_t pid)
+{
+	struct file *f = file_new(&m, ino, O_WRONLY | O_TRUNC, pid);
+
+	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
+	truncation_order_watch(&m);
+	return f;
+}
+
+START_TEST(test_an_unlock_follows_the_truncation_of_another_file)
+{
+	const bool is_opener = _i == 0;
+	struct file *locked = locked_file();
+	struct call *unlock;
+
+	(void)open_truncating(INO + 1, is_opener ? PID : PID + 1);
+	unlock = start_flock(locked, ALICE, LOCK_UN);
+	if (!is_opener)
+		run_truncation_timer_until_sent();
+	ck_assert_uint_eq(expect_sent(1, FS_OP_SETATTR)->ino, INO + 1);
+	ck_assert_int_eq(unlock->err, 1);
+	answer(1, 0, 0);
+	(void)expect_sent(2, FS_OP_UNLOCK);
+	answer(2, 0, 0);
+	ck_assert_int_eq(unlock->err, 0);
+}
+END_TEST
+
+START_TEST(test_the_first_writes_of_two_files_do_not_wait_for_each_other)
+{
+	struct file *a = open_truncating(INO, PID), *b = open_truncating(INO + 1, PID + 1);
+
+	(void)start_write(a, ALICE);
+	ck_assert_uint_eq(n_sent, 0);
+	context.pid = b->pid;
+	(void)start_write(b, BOB);
+	ck_assert_uint_eq(n_sent, 2);
+	for (size_t i = 0; i < n_sent; i++)
+		ck_assert(sent[i].op.kind == FS_OP_WRITE && sent[i].op.emptying.flags != 0);
+}
+END_TEST
+
 /* ---- waiting ---- */
 
 START_TEST(test_any_signal_ends_the_wait_for_a_lock)
@@ -767,6 +821,8 @@ int main(void)
 	tcase_add_loop_test(tc, test_the_later_of_a_lock_and_an_unlock_decides_what_is_held, 0, 4);
 	tcase_add_test(tc, test_a_lock_request_waits_for_the_unlock_of_a_closed_descriptor);
 	tcase_add_test(tc, test_waiting_for_an_unlock_ends_with_the_timeout);
+	tcase_add_loop_test(tc, test_an_unlock_follows_the_truncation_of_another_file, 0, 2);
+	tcase_add_test(tc, test_the_first_writes_of_two_files_do_not_wait_for_each_other);
 	tcase_add_test(tc, test_any_signal_ends_the_wait_for_a_lock);
 	tcase_add_test(tc, test_getlk_reports_the_conflicting_lock);
 	tcase_add_test(tc, test_the_cluster_grants_a_shared_lock_if_the_outage_ends_during_the_request);

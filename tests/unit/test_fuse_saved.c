@@ -7,6 +7,7 @@
 #include "fuse_shell.h"
 #include "../../src/model/lock_ranges.h"
 #include "../../fuse/core/locks/locks.h"
+#include "../../fuse/core/locks/truncation.h"
 #include "../../fuse/core/ops/ops.h"
 #include "../../fuse/core/requests/progress.h"
 #include "../../fuse/core/handover/records.h"
@@ -79,7 +80,7 @@ static void fill_tables(struct mount *m)
 	m->top.acl_len = 1;
 	buf_printf(&m->last_error, "error");
 	buf_printf(&m->last_error_nameless, "nameless");
-	m->lookups[3] = (struct last_lookup){3, INO, 9, dir, true};
+	m->lookups[3] = (struct last_lookup){3, INO, 9, dir, .is_removed = true};
 	m->found[4] = (struct found_file){4, 1, INO, 9};
 	m->walks.at[0] = (struct past_walk_of_thread){5, 1, 2, 3, 4};
 	reading_note_lock(m, 6);
@@ -177,6 +178,52 @@ START_TEST(test_a_loaded_core_saves_the_same_state)
 	buf_free(&state);
 	buf_free(&expected);
 	buf_free(&again);
+}
+END_TEST
+
+START_TEST(test_open_files_keep_their_truncation_and_their_place)
+{
+	struct buf state = {0};
+	struct reader requests;
+	struct mount m;
+	struct file *f;
+
+	init_mount(&m, 1000);
+	f = file_new(&m, INO, O_WRONLY | O_TRUNC, 100);
+	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
+	f = file_new(&m, INO, O_RDONLY, 100);
+	f->reading = (struct reading){.version = 3, .start = 1, .next = 2};
+	buf_printf(&f->reading.bytes, "kept");
+	m.reading_bytes = f->reading.bytes.len;
+	file_new_plain(&m)->text_ino = 99;
+	saved_core_write(&m, &state);
+	free_mount(&m);
+
+	init_mount(&m, 2000);
+	ck_assert_int_eq(saved_core_load(&m, state.data, state.len, &requests, NULL), 0);
+	f = m.truncations.pending;
+	ck_assert(f != NULL && f->truncation.next == NULL && f->truncation.may_overwrite);
+	ck_assert(f->truncation.version == 7 && f->truncation.size == 5);
+	ck_assert(f->next->reading.start == 1 && f->next->reading.next == 2);
+	ck_assert_uint_eq(m.plain_files->text_ino, 99);
+	free_mount(&m);
+	buf_free(&state);
+}
+END_TEST
+
+START_TEST(test_the_retired_fields_of_a_truncation_of_1_3_are_skipped)
+{
+	/* The length; the fields 11 and 12; and 15, 17, 19 to 22, and 43. */
+	struct buf item = decode_hex("18000000"
+	                             "58016007"
+	                             "7801880101980164a00101a80101b00107d80202");
+	struct reader r = reader_of(item.data, item.len);
+	struct file f;
+
+	ck_assert(fields_next_item(&r, record_fields(RECORD_FILE), &f));
+	ck_assert(f.truncation.state == TRUNCATION_PENDING && f.truncation.version == 7);
+	ck_assert(!f.truncation.may_overwrite && f.reading.start == 0 && f.text_ino == 0);
+	buf_free(&item);
 }
 END_TEST
 
@@ -384,6 +431,8 @@ int main(void)
 	int failed;
 
 	tcase_add_loop_test(tc, test_a_loaded_core_saves_the_same_state, 0, 2);
+	tcase_add_test(tc, test_open_files_keep_their_truncation_and_their_place);
+	tcase_add_test(tc, test_the_retired_fields_of_a_truncation_of_1_3_are_skipped);
 	tcase_add_test(tc, test_a_core_that_is_cut_or_from_a_later_release_is_refused);
 	tcase_add_test(tc, test_no_changed_bit_crashes_the_loader);
 	tcase_add_test(tc, test_a_core_suits_release_1_3_and_no_older_one);
