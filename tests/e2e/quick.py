@@ -8,7 +8,7 @@ GUARANTEES = {
     1: ["failover.acknowledged_changes_survive", "failover.killing_all_nodes_under_load", "witness.the_certificate"],
     2: ["failover.no_mount_reads_an_old_value", "leases.every_kind_of_change", "leases.a_frozen_mount"],
     3: ["failover.many_processes_append"],
-    4: ["atomic.a_write_of_1_mib_is_seen", "atomic.echo_over_a_file", "atomic.a_file_replaced_by_rename"],
+    4: ["atomic.a_write_of_1_mib_is_seen", "overwrites", "atomic.a_file_replaced_by_rename"],
     5: ["quorum.a_change_refused_with_erofs", "quorum.without_quorum_calls_fail_in_time_and_the_mount_recovers_when_the_leader"],
     6: ["failover.no_write_fails_during_a_rolling_restart", "quorum.status_is_readable"],
     7: ["locks.an_exclusive_lock", "locks.locks_of_a_killed_mount", "lost_locks", "kept_ranges.another_host", "kept_ranges.readers",
@@ -54,7 +54,7 @@ COMMANDS = {
 OTHERS = """
     manual released_interfaces samples.908e144_cluster_commits samples.1_3_0_backup samples.1_3_0_cluster_protocol_8_is_refused
     updown.up_and_down_twice raftctl_every raftctl raftctl_config raftctl_exec raftctl_start raftctl_txn raftctl_watch typed_input
-    posix syscalls reading truncation processes own_changes quota old_kernels keys keys_as_files
+    posix syscalls reading truncation truncation_order processes own_changes quota old_kernels keys keys_as_files
     bad_config bad_wire api.keys_are etcdctl.urls grpc_methods deploy.a_deployment_is_one_change deploy.mistakes
     backup.the_restored_state notify.replacing_a_watched_file available.a_host_that_reboots_alone snapshot.a_restart_reads
     member.a_node_joins history_cluster.a_new_cluster work_budgets plan poor_links.a_large_file_crosses

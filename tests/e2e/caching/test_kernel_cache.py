@@ -112,7 +112,7 @@ def test_what_the_kernel_must_not_keep_reaches_the_mount_each_time(env):
         repeat((web / "web/private").stat)
         equal(errno_of(os.open, web / "web/private", os.O_RDONLY), "EACCES", "opening a closed directory")
         with opened(web / "apps/web/state", os.O_WRONLY | os.O_TRUNC) as fd, ThreadPoolExecutor() as pool:
-            equal(pool.submit(os.stat, web / "apps/web/state").result().st_size, 4, "the size for another thread")
+            equal(pool.submit(os.stat, web / "apps/web/state").result().st_size, 0, "the size for another thread")
             equal(os.fstat(fd).st_size, 0, "the size for the thread that truncates")
             check(requests_per_call(web, lambda: os.fstat(fd)) >= 1, "fstat of a written file must reach the mount")
         for option, least in (("acl", 5), ("notify", 3)):

@@ -44,8 +44,8 @@ def test_how_many_requests_programs_send(env, shared):
     # each path has two names to look up
     equal(count.during(tool("test", "-e", top / "f2")), {"lookup": 2, "getattr": 1}, "test -e")
     equal(count.during(tool("stat", top / "f2")), {"lookup": 2, "getattr": 1}, "stat(1)")
-    # cat reads until a read returns nothing
-    equal(count.during(tool("cat", top / "f2")), {"lookup": 2, "getattr": 1, "read": 2}, "cat")
+    # fstat(2) also fetches the contents of a small file that is about to be read; cat reads until a read returns nothing
+    equal(count.during(tool("cat", top / "f2")), {"lookup": 2, "read": 3}, "cat")
     # first the directory itself, then the path and the attributes of each entry; ls also looks up the first entry once more to read
     # its access control list, and stops asking when it gets ENOTSUP
     found = count.during(tool("ls", "-l", top))
@@ -54,6 +54,7 @@ def test_how_many_requests_programs_send(env, shared):
         wanted.update(lookup=2 + 2 * 10 + 1 + 2 * 10, listxattr=1 + 10)
     equal(found, wanted, "ls -l of ten files")
     found = count.during(tool("cp", top / "f2", top / "copy"))
-    equal({k: found.get(k, 0) for k in ("create", "copy", "read", "write")}, {"create": 1, "copy": 1, "read": 0, "write": 0}, "cp")
+    # the read is for the fstat(2) of the source
+    equal({k: found.get(k, 0) for k in ("create", "copy", "read", "write")}, {"create": 1, "copy": 1, "read": 1, "write": 0}, "cp")
     os.close(here)
     mount.stop()

@@ -77,9 +77,8 @@ def outlast_two_handovers(env, first_programs):
         equal(f["versioned"].read(), b"version", "the rest of a file that was replaced while it was read")
         equal(f["version"].read(), version, "an open file in .raft/")
         equal(os.fstat(gone).st_nlink, 0, "the links of a removed directory")
-        equal((b / "truncated").read_text(), "old text", "a file that was opened with O_TRUNC, before the first write")
         f["truncated"].write(b"new")
-        equal((b / "truncated").read_text(), "new", "that file after the write")
+        equal((b / "truncated").read_text(), "new", "a file that was opened with O_TRUNC, after the first write")
         mapping[0:1] = b"a"
         with open(b / "mapped-shm", "r+b") as other:
             os.pwrite(other.fileno(), b"b", 1)

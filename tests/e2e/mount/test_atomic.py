@@ -7,7 +7,7 @@ import os
 import subprocess
 import time
 
-from harness import LIBC, check, equal, limit, slow
+from harness import LIBC, check, equal, limit
 
 
 class Beside:
@@ -44,26 +44,6 @@ def write_all(path, data):
         equal(os.write(fd, data), len(data), "bytes written")
     finally:
         os.close(fd)
-
-
-@limit(90)
-def test_echo_over_a_file_is_never_seen_as_an_empty_one(env, shared):
-    a, b = shared.fresh()
-    (a / "f").write_text("value 0\n")
-    seen = [0]
-
-    def read():
-        for place in (a, b):
-            text = (place / "f").read_text()
-            check(text.startswith("value ") and text.endswith("\n"), f"read {text!r}")
-            check(int(text[6:]) >= seen[0], f"read {text!r} after value {seen[0]}")
-            seen[0] = int(text[6:])
-        check(os.stat(b / "f").st_size > 0, "size 0")
-    reader = Beside(env, read)
-    script = 'i=0; while [ $i -lt 2000 ]; do i=$((i+1)); echo "value $i" > f; done'
-    equal(subprocess.run(["sh", "-c", script], cwd=a, timeout=slow(60)).returncode, 0, "exit code of the loop")
-    env.note(f"{reader.stop()} rounds of reads beside 2000 echoes")
-    equal((b / "f").read_text(), "value 2000\n", "the last value")
 
 
 @limit(60)

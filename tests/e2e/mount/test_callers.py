@@ -6,10 +6,12 @@ import fcntl
 import mmap
 import os
 import platform
+import re
 import subprocess
 import sys
 
 from harness import LIBC, Skipped, check, equal, errno_of, limit, program, run, slow, text_of, wait_for
+from truncations import attempts
 
 READ_TWICE = r"""
 static long call(long n, long a, long b, long c, long d)
@@ -117,24 +119,12 @@ def wait_unless_late(process):
         raise OSError(errno.ETIMEDOUT, "still running") from None
 
 
-CHILD_WRITES_LATE = """
-printf '0.1 0.1 0.1 1/9 4000000\\n' > "$1/loadavg"; mount --bind "$1/loadavg" /proc/loadavg
-{}
+OVERWRITE = """
 "$2" "$1/inner" --cluster "$3"
 trap 'umount "$1/inner"' EXIT
-echo old > "$1/inner/file"; mkfifo "$1/go"
-python3 -c '
-import os, sys
-fd = os.open(sys.argv[1] + "/inner/file", os.O_WRONLY | os.O_TRUNC)
-if os.fork() == 0:
-    open(sys.argv[1] + "/go").read()
-    os.write(fd, b"new")
-    os._exit(0)
-os.close(fd)
-os.system(sys.argv[2] + " --cluster " + sys.argv[3] + " get file")
-open(sys.argv[1] + "/go", "w").close()
-os.wait()' "$1" "$4" "$3"
-cat "$1/inner/file"
+echo old > "$1/inner/file"
+{ /bin/true; echo new; } > "$1/inner/file"
+grep ^asked: "$1/inner/.raft/status"
 """
 
 
@@ -142,14 +132,16 @@ cat "$1/inner/file"
 def test_no_reader_sees_an_empty_file_in_containers(env):
     if run(["unshare", "-mpf", "--mount-proc", "true"], env.dir).returncode != 0:
         raise Skipped("namespaces are not permitted")
-    kinds = {"lxcfs": (["--mount-proc"], ""), "no-sysctl": (["--mount-proc"], "mount -t tmpfs none /proc/sys"),
-             "foreign-proc": ([], "export LSAN_OPTIONS=detect_leaks=0")}  # LeakSanitizer looks for its threads in /proc
+    (env.dir / "inner").mkdir()
+    kinds = {"its own /proc": (["--mount-proc"], {}),
+             "the /proc of the host": ([], {"LSAN_OPTIONS": "detect_leaks=0"})}  # LeakSanitizer looks for its threads in /proc
     with env.cluster(1) as cluster:
-        for name, (options, line) in kinds.items():
-            (env.dir / name / "inner").mkdir(parents=True)
-            done = run(["unshare", "-mpf", *options, "sh", "-ec", CHILD_WRITES_LATE.format(line), "-", env.dir / name, program("raftfs"),
-                        cluster.toml, program("raftctl")], env.dir)
-            equal(text_of(done).split(), ["old", "new"], f"the file before and after the child's write, with {name}")
+        for name, (options, variables) in kinds.items():
+            for attempt in attempts():
+                with attempt:
+                    asked = text_of(run(["unshare", "-mpf", *options, "sh", "-ec", OVERWRITE, "-", env.dir, program("raftfs"),
+                                         cluster.toml], env.dir, env=variables))
+                    check(" write=2" in asked and not re.search(" setattr=[1-9]", asked), f"a mount with {name} has sent {asked}")
 
 
 def test_a_mapped_file_is_locked_by_one_host_in_any_order(env):

@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import KERNEL, LIBC, TREE, Mount, Skipped, check, equal, errno_of, limit, program, run, slow, wait_for
+from truncations import blind_mount
 
 DAEMON = """
 import fcntl, os, sys
@@ -127,15 +128,21 @@ def test_a_crash_during_lookups_leaves_inner_mounts_and_working_directories(env)
                 os.kill(interim, signal.SIGINT)
 
 
-def test_pread_is_current_if_proc_hides_the_caller(env, shared):
-    hidden = Mount(env.dir, "hidden", ["--cluster", shared.cluster.toml], inside=["unshare", "--pid", "--fork", "--kill-child"])
+def test_a_caller_that_proc_hides_reads_one_version(env, shared):
+    hidden = blind_mount(env, shared)
     here, _ = shared.fresh()
     (here / "records").write_bytes(b"old1old2")
-    with open(hidden / here.name / "records", "rb") as f:
-        equal(os.pread(f.fileno(), 4, 0), b"old1", "the first record")
+    with open(hidden / here.name / "records", "rb", 0) as f, open(hidden / here.name / "records", "r+b", 0) as writable:
+        equal((f.read(4), writable.read(4)), (b"old1", b"old1"), "the first record")
         (here / "records").write_bytes(b"new1new2")
-        equal(os.pread(f.fileno(), 4, 4), b"new2", "the second record after the change")
+        equal(f.read(4), b"old2", "the second record after the change")
+        equal(os.pread(writable.fileno(), 4, 4), b"new2", "that record through a descriptor that can write")
+        equal(os.pread(f.fileno(), 8, 0), b"new1new2", "the file from its start")
     equal(hidden.proc.said().count("cannot see a program"), 1, "the number of warnings")
+    (here / "conf").write_text("host=1\nport=1\n")
+    script = """{ read host; printf 'host=2\\nport=2\\n' > "$1"; read port; } < "$2"; echo $host $port"""
+    done = run(["bash", "-c", script, "-", here / "conf", hidden / here.name / "conf"], env.dir)
+    equal(done.stdout + done.stderr, b"host=1 port=1\n", "the lines that a shell has read")
 
 
 def test_df_keeps_its_figures_without_a_majority(env):

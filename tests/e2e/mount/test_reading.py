@@ -4,6 +4,7 @@ import contextlib
 import fcntl
 import mmap
 import os
+import shutil
 import signal
 import socket
 import sqlite3
@@ -12,7 +13,8 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import READ_MAPPING, check, equal, limit, need_mappings_with_direct_io, slow, wait_for
+from harness import READ_MAPPING, check, equal, errno_of, limit, need_mappings_with_direct_io, slow, wait_for
+from truncations import attempts, blind_mount
 
 MIB = 1 << 20
 
@@ -61,9 +63,9 @@ def test_appends_pread_and_reads_under_a_lock_are_current(shared):
     a, b = shared.fresh()
     (a / "lock").touch()
 
-    def after_overwrite(read):
+    def after_overwrite(read, mode="rb"):
         (b / "f").write_bytes(b"aaaa")
-        with open(a / "f", "r+b", 0) as f:
+        with open(a / "f", mode, 0) as f:
             f.read(2)
             (b / "f").write_bytes(b"bbbb")
             return read(f)
@@ -75,12 +77,77 @@ def test_appends_pread_and_reads_under_a_lock_are_current(shared):
 
     equal(after_overwrite(lambda f: os.pread(f.fileno(), 2, 2)), b"bb", "pread")
     equal(after_overwrite(under_lock), b"bb", "a read under a lock")
-    equal(after_overwrite(lambda f: os.pwrite(f.fileno(), b"c", 3) and f.read(2)), b"bc", "a read after a write")
+    equal(after_overwrite(lambda f: f.read(2), "r+b"), b"bb", "a read through a descriptor that can write")
+    equal(after_overwrite(lambda f: os.pwrite(f.fileno(), b"c", 3) and f.read(2), "r+b"), b"bc", "a read after a write")
     with open(a / "f", "rb", 0) as f, open(b / "f", "ab", 0) as log:
         f.read(100)
         for line in (b"1\n", b"2" * MIB, b"3\n"):
             log.write(line)
             check(f.read(MIB) == line, "an appended line is missing")
+
+
+def test_a_reader_that_seeks_back_or_skips_gets_the_new_version(shared):
+    a, b = shared.fresh()
+    for writer in a, b:
+        for offset, wanted in (2, b"n"), (4, b"n"), (5, b"o"), (8, b"o"), (9, b"n"):  # the last read was of the bytes 4 to 7
+            (writer / "f").write_bytes(b"o" * 12)
+            with open(a / "f", "rb", 0) as f:
+                equal(f.read(4) + f.read(4), b"o" * 8, "the first two records")
+                (writer / "f").write_bytes(b"n" * 12)
+                f.seek(offset)
+                equal(f.read(1), wanted, f"the byte at offset {offset}")
+
+
+def test_a_reader_that_polls_one_record_sees_each_change(shared):
+    a, b = shared.fresh()
+    (a / "f").write_bytes(b"header\n0\nend\n")
+    with open(a / "f", "rb", 0) as f:
+        equal(f.read(7) + f.read(2), b"header\n0\n", "the first two records")
+        for i in range(1, 5):
+            (b / "f").write_bytes(b"HEADER\n%d\nend\n" % i)
+            f.seek(7)
+            equal(f.read(2), b"%d\n" % i, "the record")
+
+
+SHORT, LONG = b'{"port":80}\n', b'{"port":8080,"host":"db"}\n'
+
+
+def read_after_fstat(reader, writer, new, read):
+    """Returns read(file, size) for a file that had the contents SHORT at its fstat(2), and has the contents `new` now."""
+    (writer / "f").write_bytes(SHORT)
+    with open(reader / "f", "rb", 0) as f:
+        size = os.fstat(f.fileno()).st_size
+        (writer / "f").write_bytes(new)
+        return read(f, size)
+
+
+def test_a_read_of_the_size_that_fstat_has_returned_gets_a_whole_value(env, shared):
+    """Node.js reads a file in this way."""
+    a, b = shared.fresh()
+    for reader, writer in (a, a), (a, b), (blind_mount(env, shared) / a.name, b):
+        for attempt in attempts():  # the mount keeps the contents for a second
+            with attempt:
+                equal(read_after_fstat(reader, writer, LONG, lambda f, size: f.read(size)), SHORT, "a value that has grown")
+        check(read_after_fstat(reader, writer, b"1\n", lambda f, size: f.read(size)) in (SHORT, b"1\n"), "a value that has shrunk")
+
+
+def test_other_reads_after_fstat_are_current(shared):
+    a, b = shared.fresh()
+    equal(read_after_fstat(a, b, LONG, lambda f, size: f.read(size + 1)), LONG[:len(SHORT) + 1], "a read of another size")
+    equal(read_after_fstat(a, b, LONG, lambda f, size: os.pread(f.fileno(), size, 0)), LONG[:len(SHORT)], "pread")
+    equal(read_after_fstat(a, b, SHORT + LONG, read_rest), SHORT + LONG, "a file that was appended to")
+    with open(a / "lock", "w") as lock:
+        equal(read_after_fstat(a, b, LONG, lambda f, size: fcntl.flock(lock, fcntl.LOCK_EX) or read_rest(f, size)), LONG, "under a lock")
+
+
+def test_programs_that_prefer_sendfile_get_the_text_of_the_files_in_dot_raft(env, shared):
+    for name in "status", "leader", "members", "version":
+        path = shared.a / ".raft" / name
+        with open(path, "rb", 0) as f:
+            equal(errno_of(sent, f), "EINVAL", f"sendfile of {name}")
+            first_word = f.read().split()[0]
+        copy = shutil.copyfile(path, env.dir / name).read_bytes()
+        check(copy.startswith(first_word) and copy.endswith(b"\n") and 0 not in copy, f"the copy of {name} is {copy}")
 
 
 def test_sendfile_and_mappings_follow_each_change_at_once(shared):

@@ -263,7 +263,7 @@ def test_a_file_that_is_opened_with_o_trunc_twice(env, shared):
         put(d / "f", b"old")
         with opened(d / "f", os.O_WRONLY | os.O_TRUNC) as first:
             put(d / "f", b"newer")
-            yield put(d / "f", b" and more", os.O_WRONLY | os.O_APPEND), os.write(first, b"N"), get(d / "f")
+            yield put(d / "f", b" and more", os.O_WRONLY | os.O_APPEND), os.pwrite(first, b"E", 1), get(d / "f")
     side_by_side(script, env, shared)
 
 

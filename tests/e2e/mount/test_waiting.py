@@ -12,6 +12,7 @@ from pathlib import Path
 
 from file_calls import PUNCH, fallocate, get
 from harness import READ_MAPPING, check, equal, errno_of, limit, slow, wait_for
+from truncations import TRUNCATE, attempts
 
 SLEEPER = "sleep with a dirty mapping"
 LOCK_1 = struct.pack("hhqqi", fcntl.F_WRLCK, os.SEEK_SET, 0, 1, 0) # a flock of the first byte
@@ -61,7 +62,7 @@ def calls(top):
 
 
 def prepare(top):
-    for name in ("f", "g", "t", "locked"):
+    for name in ("f", "g", "locked"):
         (top / name).write_text("content")
     for name in ("m1", "m2-shm", "m3-shm"):
         (top / name).write_bytes(b"m" * 65536)
@@ -98,12 +99,6 @@ def begin(call, gate=None):
 def ends_of_handles(top):
     """{name: a generator with two steps}. The first step opens, locks or maps a file. The second needs the cluster: it closes,
     unlocks or syncs the file, or reads or writes the mapping."""
-    def truncated(end):
-        fd = os.open(top / "t", os.O_WRONLY | os.O_TRUNC)
-        os.close(os.dup(fd)) # on a host that starts many threads, the first close(2) never counts as the last (truncation.h)
-        yield
-        end(fd)
-
     def locked(end):
         fd = os.open(top / "locked", os.O_RDWR)
         fcntl.lockf(fd, fcntl.LOCK_SH, 1, 9)
@@ -125,17 +120,14 @@ def ends_of_handles(top):
         "mapped read": map_and_read,
         "msync": lambda: map_and_write("m2-shm", lambda m: m.flush()),
         SLEEPER: lambda: map_and_write("m3-shm", lambda m: time.sleep(1000)),
-        "close that truncates": lambda: truncated(os.close),
-        "exit that truncates": lambda: truncated(lambda fd: os._exit(0)),
-        "fsync that truncates": lambda: truncated(os.fsync),
         "close that unlocks": lambda: locked(os.close),
         "fcntl that unlocks": lambda: locked(lambda fd: fcntl.lockf(fd, fcntl.LOCK_UN)),
     }
 
 
-def open_early(top, gate):
-    """Start children that do the first step of each call of ends_of_handles(). Returns {name: pid}."""
-    children = {name: begin(call, gate) for name, call in ends_of_handles(top).items()}
+def open_early(calls, gate):
+    """Start children that do the first step of each of the calls, such as those of ends_of_handles(). Returns {name: pid}."""
+    children = {name: begin(call, gate) for name, call in calls.items()}
     for name, pid in children.items():
         wait_for(lambda: stands_at_gate(pid), 10, f"the first step of {name}")
     return children
@@ -204,7 +196,7 @@ def test_each_waiting_call_ends_with_a_signal_or_succeeds_when_the_quorum_return
     with env.cluster(3) as cluster:
         a = cluster.mount("a")
         waiting, gates = prepare(a.path), {number: os.pipe() for number in (signal.SIGINT, signal.SIGKILL)}
-        early = {number: open_early(a.path, gate) for number, gate in gates.items()}
+        early = {number: open_early(ends_of_handles(a.path), gate) for number, gate in gates.items()}
         lose_quorum(cluster, a)
         for number, gate in gates.items():
             children = under_way(waiting, early[number], gate)
@@ -221,6 +213,40 @@ def test_each_waiting_call_ends_with_a_signal_or_succeeds_when_the_quorum_return
         for name, pid in children.items():
             goes_on(lambda: give(end_of(name, pid, "the quorum's return")), name)
         cluster.wait_agreed()
+
+
+def calls_that_truncate(top):
+    """Like ends_of_handles(). The second step must follow before the mount commits the truncation by itself."""
+    def truncated(name, end):
+        fd = os.open(top / name, TRUNCATE)
+        yield
+        end(fd)
+    return {"close": lambda: truncated("close", os.close), "fsync": lambda: truncated("fsync", os.fsync),
+            "exit": lambda: truncated("exit", lambda fd: os._exit(0))}
+
+
+@limit(90)
+def test_calls_that_wait_for_a_truncation_end_with_a_signal_or_with_raftfs(env):
+    with env.cluster(1) as cluster:
+        a = cluster.mount("a")
+        calls = calls_that_truncate(a.path)
+        for number, hits_raftfs in (signal.SIGINT, False), (signal.SIGKILL, False), (signal.SIGKILL, True):
+            for attempt in attempts():
+                cluster.resume(1)
+                for name in calls:
+                    (a / name).write_text("old")
+                with attempt:
+                    gate = os.pipe()
+                    early = open_early(calls, gate)
+                    cluster.pause(1)
+                    attempt.stop_clock()
+                    children = under_way({}, early, gate)
+            for pid in [a.proc.pid] if hits_raftfs else children.values():
+                os.kill(pid, number)
+            ends = {name: end_of(name, pid, number.name) for name, pid in children.items()}
+        cluster.resume(1)
+        a.kill()
+        check(ends.pop("exit") == 0 and set(ends.values()) <= {errno.ENOTCONN << 8, errno.ECONNABORTED << 8}, f"the statuses: {ends}")
 
 
 def give(status):
@@ -275,14 +301,14 @@ def test_when_raftfs_dies_all_waiting_calls_end_and_a_new_raftfs_can_mount(env):
     with env.cluster(3) as cluster:
         a = cluster.mount("a")
         waiting, gate = prepare(a.path), os.pipe()
-        early = open_early(a.path, gate)
+        early = open_early(ends_of_handles(a.path), gate)
         lose_quorum(cluster, a)
         children = under_way(waiting, early, gate)
         a.proc.signal(signal.SIGKILL)
         os.kill(children[SLEEPER], signal.SIGKILL)
         ends = {name: end_of(name, pid, "the death of raftfs") for name, pid in children.items()}
         a.proc.wait(5, "SIGKILL")
-        others = {"mapped read": signal.SIGBUS, "msync": errno.EIO << 8, "exit that truncates": 0, SLEEPER: signal.SIGKILL}
+        others = {"mapped read": signal.SIGBUS, "msync": errno.EIO << 8, SLEEPER: signal.SIGKILL}
         for name, status in ends.items():
             has_faulted = name == "msync" and status == signal.SIGBUS  # its page was gone, so the store itself waited
             check(status in (errno.ENOTCONN << 8, errno.ECONNABORTED << 8) or status == others.get(name) or has_faulted,

@@ -11,6 +11,7 @@ from file_calls import opens, page_fault
 from harness import READ_MAPPING, check, equal, errno_of, limit, run, text_of, wait_for
 from inotify_events import Watch
 from limited_rights import check_last_error, mount_as, restricted
+from truncations import TRUNCATE, attempts
 from users import ANN, BEN, as_user
 
 
@@ -86,11 +87,9 @@ def test_nothing_outlives_a_revocation(env):
             equal((os.read(fd, 10), os.getxattr(fd, "user.note"), page_fault(mapped[key])), (b"s" * 10, b"secret", "data"), f"{key} before")
         client = mounts[0]
         locked, ranged, closed = (os.open(client / "spool" / name, os.O_RDWR | os.O_CREAT) for name in ("flock", "fcntl", "closed"))
-        os.write(locked, b"old")
         for fd in (locked, closed):
             fcntl.flock(fd, fcntl.LOCK_EX)
         fcntl.lockf(ranged, fcntl.LOCK_EX)
-        truncating = os.open(client / "spool/flock", os.O_WRONLY | os.O_TRUNC)
 
         cluster.ctl("access", "revoke", "web", "spool")
 
@@ -101,11 +100,28 @@ def test_nothing_outlives_a_revocation(env):
         equal({errno_of(os.listdir, fd) for fd in directories}, {"EACCES"}, "listings")
         wait_for(lambda: {page_fault(pages) for pages in mapped.values()} == {"SIGBUS"}, 5, "the mount without a lease to remove its pages")
         equal([errno_of(fcntl.flock, locked, fcntl.LOCK_UN), errno_of(fcntl.lockf, ranged, fcntl.LOCK_UN)], ["ok", "ok"], "unlocking")
-        equal([errno_of(os.close, fd) for fd in (locked, ranged, closed, truncating)], ["ok", "ok", "ok", "EACCES"], "closing")
+        equal([errno_of(os.close, fd) for fd in (locked, ranged, closed)], ["ok", "ok", "ok"], "closing")
         for name in ("flock", "closed"):
             free = keep_open(admin / "spool" / name)
             wait_for(lambda: errno_of(fcntl.flock, free, fcntl.LOCK_EX | fcntl.LOCK_NB) == "ok", 5, f"the lock of {name} to be free")
-        equal((admin / "spool/flock").read_bytes(), b"old", "the file whose truncation was refused")
+
+
+@limit(60)
+def test_a_revocation_refuses_a_pending_truncation_but_not_the_unlock(env):
+    with restricted(env) as cluster:
+        client, admin = mount_as(cluster, "web"), cluster.mount("admin")
+        (admin / "spool").mkdir(exist_ok=True)
+        for attempt in attempts(30):
+            cluster.ctl("access", "grant", "web", "write", "spool")
+            (admin / "spool/f").write_text("old")
+            with open(client / "spool/f") as locked:
+                fcntl.flock(locked, fcntl.LOCK_EX)
+                with attempt:
+                    truncating = os.open(client / "spool/f", TRUNCATE)
+                    cluster.ctl("access", "revoke", "web", "spool")
+                    attempt.stop_clock()
+                    results = errno_of(fcntl.flock, locked, fcntl.LOCK_UN), errno_of(os.close, truncating)
+                    equal((*results, (admin / "spool/f").read_text()), ("ok", "EACCES", "old"), "unlocking, closing, and the file")
 
 
 @limit(60)

@@ -18,6 +18,7 @@ import interface_states
 import interfaces
 from harness import BIN, TREE, check, equal, errno_of, limit, program, run, slow, text_of, wait_for
 from releases import LAST_RELEASE
+from truncations import attempts
 
 RELEASED = Path(__file__).with_name("released") / LAST_RELEASE
 RECORD = os.environ.get("E2E_RECORD") == "1"
@@ -148,16 +149,20 @@ def test_a_file_keeps_its_contents_if_overwriting_it_fails_for_lack_of_a_quorum(
     """Since mounts have a cache, open(O_TRUNC) can succeed without a quorum. The file is opened earlier here, to be sure of that."""
     with env.cluster(1) as cluster:
         mount = cluster.mount("a", "timeout=1")
-        cluster.ctl("set", "key", "before")
-        fd = os.open(mount / "key", os.O_WRONLY | os.O_TRUNC)
-        cluster.kill(1)
-        check(errno_of(os.write, fd, b"after") in ("EROFS", "ETIMEDOUT"), "the write did not fail")
-        cluster.start()
-        cluster.wait_ready()
-        wait_for(lambda: errno_of(os.mkdir, mount / "back") in ("ok", "EEXIST"), 10, "the mount to work again")
-        os.close(fd)
-        mount.stop()
-        check(cluster.ctl("get", "key").stdout in (b"before", b"after"), "the file has neither its old nor its new contents")
+        for attempt in attempts(20):
+            cluster.ctl("set", "key", "before")
+            with attempt:
+                fd = os.open(mount / "key", os.O_WRONLY | os.O_TRUNC)
+                cluster.kill(1)
+                attempt.stop_clock()
+                check(errno_of(os.write, fd, b"after") in ("EROFS", "ETIMEDOUT"), "the write did not fail")
+                cluster.start()
+                cluster.wait_ready()
+                wait_for(lambda: errno_of(os.mkdir, mount / "back") in ("ok", "EEXIST"), 10, "the mount to work again")
+                equal(errno_of(os.close, fd), "ok", "closing")
+                mount.stop()
+                mount.start()
+                check(cluster.ctl("get", "key").stdout in (b"before", b"after"), "the file has neither its old nor its new contents")
 
 
 def test_an_endpoint_works_beside_a_wrong_cluster_file_that_was_not_named(env):
