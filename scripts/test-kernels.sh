@@ -7,6 +7,7 @@ cd "$(dirname "$0")/.." || exit 1
 read -ra kernels <<<"${KERNELS:-6.1 6.12}"
 tests=(
 	test_old_kernels.
+	test_exercise.
 	test_notify.test_changes_on_another_mount
 	test_notify.test_replacing_a_watched_file
 	test_reading.test_a_reader_from_start_to_end

@@ -16,7 +16,6 @@ GOLDEN_OBJ  := $(patsubst %.c,$(B)/%.o,$(wildcard tests/golden/*.c))
 SIM_OBJ     := $(patsubst %.c,$(B)/%.o,$(wildcard tests/sim/*.c))
 GOLDEN      := $(if $(GOLDEN_OBJ),$(B)/golden)
 SIM         := $(if $(SIM_OBJ),$(B)/simulator)
-EXERCISE    := $(B)/exercise
 FUZZERS     := $(patsubst tests/fuzz/%.c,$(B)/%,$(wildcard tests/fuzz/fuzz_*.c))
 
 .DELETE_ON_ERROR:
@@ -118,14 +117,11 @@ $(B)/simulator: $(SIM_OBJ) $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(TEST_LINKER) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
 
-$(EXERCISE): $(patsubst %.c,$(B)/%.o,$(wildcard tests/exercise/*.c))
-	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $^
-
 $(B)/holders: $(B)/tests/bench/holders.o $(LIB)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $< $(LIB) $(LDLIBS)
 
 # The fuzzers are only compiled, so that a change that breaks them fails without `make fuzz`.
 ## check-programs: build the programs and all tests, but run nothing
-check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE) $(B)/holders $(FUZZERS:$(B)/%=$(B)/tests/fuzz/%.o)
+check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(B)/holders $(FUZZERS:$(B)/%=$(B)/tests/fuzz/%.o)
 
 -include $(shell find $(B) -type f -name '*.d' 2>/dev/null)

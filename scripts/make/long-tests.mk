@@ -164,11 +164,11 @@ heavy: deps-test
 	@E2E_FULL=1 LARGE_DIR_FILES=$(or $(LARGE_DIR_FILES),1000000) B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -k 'test_heavy|test_api_bursts|test_large_dir|test_tools|test_emergencies|sqlite|each_once'
 
-## exercise: EXERCISE_OPS=1000000 random operations on two mounts, against a model (EXERCISE_SEED=n)
+## exercise: EXERCISE_SEQUENCES=10000 random sequences of calls, compared with a local directory (EXERCISE_SEED=n)
 exercise: deps-test
-	@$(MAKE) $(PARALLEL) check-programs
-	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' EXERCISE_OPS=$(or $(EXERCISE_OPS),1000000) \
-		EXERCISE_SEED=$(or $(EXERCISE_SEED),1) /usr/bin/python3 tests/e2e/run.py -v -k exercise.*two_mounts
+	@$(MAKE) $(PARALLEL) $(PROGRAMS)
+	@RAFTFS_BIN='$(abspath $(BIN))' E2E_DISK=$(or $(E2E_DISK),memory) E2E_SEQUENCES=$(or $(EXERCISE_SEQUENCES),10000) \
+		E2E_SEED=$(or $(EXERCISE_SEED),1) /usr/bin/python3 tests/e2e/run.py -v test_exercise.py
 
 ## soak: faults of every kind at once for SOAK_SECONDS, on real processes and mounts
 soak: deps-test

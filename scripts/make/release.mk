@@ -89,7 +89,7 @@ test-debian12 test-debian13:
 
 # The stages that only compute run in the background, beside those that mostly wait. The last ones need the whole machine.
 WAITING_STAGES   := test-systemd 'soak SOAK_SECONDS=180' 'test-rest TESTS=e2e E2E_LONG=only' test-upgrade test-programs test-recipes \
-	test-s3 test-web test-alarms test-manual test-archive-hosts test-deb 'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-newest
+	test-s3 test-web test-alarms test-manual test-archive-hosts test-deb 'exercise EXERCISE_SEQUENCES=2000' 'heavy LARGE_DIR_FILES=20000' test-newest
 COMPUTING_STAGES := 'sim-fresh FRESH=10000 &' 'test-rest TESTS=sim &' 'lint &' 'analyze &' 'sim-mutants &' 'old-meanings &' 'test-kernels &' \
 	'fuzz FUZZ_SECONDS=10 &' 'test-packages &' 'test-debian13 TESTS=golden &' 'test-readme &' 'tsan &' 'asan-programs &'
 LAST_STAGES      := 'asan SIM_SEEDS=1..100 E2E_LONG=skip' known-bugs test-platforms 'bench BENCH=--quick' bench-release bench-small \
