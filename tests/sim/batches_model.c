@@ -318,14 +318,6 @@ static bool may_pass_old_nodes(const struct batches_model *m, const struct batch
 	       was_broken_or_overtaken && EXCUSED(OLD_PROTOCOL_FENCES_LATE);
 }
 
-static bool outlives_unnoticed_loss(const struct batches_model *m, const struct batch_change *c)
-{
-	const struct batch_hold *h = &m->holds[c->hold];
-
-	return c->truncated_ino != 0 && h->state == HOLD_RELEASED && !h->was_refused &&
-	       EXCUSED(TRUNCATION_OUTLIVES_LOCK);
-}
-
 static void check_append(struct batches_model *m, const struct batch_change *c, uint64_t size)
 {
 	const struct batch_hold *own = &m->holds[c->hold];
@@ -355,7 +347,7 @@ static void check_change(struct batches_model *m, size_t number, const struct st
 		sim_fail(m->sim, "change %zu of a batch takes effect %s", number,
 		         c->is_refused ? "after ESTALE" : "twice");
 	c->is_applied = true;
-	if (h->loss != nullptr && !may_pass_old_nodes(m, c, cmd) && !outlives_unnoticed_loss(m, c))
+	if (h->loss != nullptr && !may_pass_old_nodes(m, c, cmd))
 		sim_fail(m->sim, "%s: change %zu (%s) takes effect, although its lock is lost: %s",
 		         h->host->name, number, fs_op_name(cmd->op->kind), h->loss);
 	if (c->position != 0)

@@ -9,6 +9,7 @@
 #include <utlist.h>
 #include "../../fuse/core/locks/lost_locks.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 #include "../../src/store/footprint.h"
 #include "watch.h"
 #include "loads.h"
@@ -18,6 +19,9 @@
 
 #define RECORD_BYTES_MIN 16u
 #define OTHER_USER       1000u
+/* A mount may commit a truncation without the write after this time, or after the shorter one if another call waits. */
+#define SLOW_WRITE_US    400000u
+#define AWAITED_WRITE_US 19000u
 
 /* The data of one write(2), identified by a unique number. Record 0 stands for an empty file, and record 1 is the
  * initial contents of every file. */
@@ -37,8 +41,9 @@ struct shared_file {
 	uint64_t *versions; /* the file's successive contents, as indexes in files_watch.records */
 	size_t n_versions, cap_versions;
 	/* A log entry is allowed to empty the file as long as n_versions does not exceed this value. It is raised when
-	 * a script opens the file with O_TRUNC, and closes it without writing. */
+	 * a script opens the file with O_TRUNC, and is slow to write, or closes it first. */
 	size_t may_empty_at;
+	uint64_t may_empty_below; /* the same for records whose write(2) began before such an open(2) returned */
 	uint64_t n_breaks; /* how often an administrator has broken the file's locks */
 };
 
@@ -56,6 +61,7 @@ struct files_watch {
 	size_t n_owned, cap_owned;
 	struct script_watch *scripts; /* a list of the running scripts */
 	uint64_t last_script;
+	uint64_t n_failed_calls;
 };
 
 /* ---- the unique data (record) of each write ---- */
@@ -136,11 +142,17 @@ void watch_script_begin(struct script_watch *sw, const struct sim_host *h, enum 
 	struct files_watch *w = h->sim->files;
 
 	*sw = (struct script_watch){.sim = h->sim, .host = h, .file = file, .id = ++w->last_script};
+	for (struct script_watch *other = w->scripts; other != NULL; other = other->next)
+		if (other->host == h)
+			other->truncation.has_company = sw->truncation.has_company = true;
 	DL_APPEND(w->scripts, sw);
 }
 
+static void allow_emptying_if_slow(const struct script_watch *sw);
+
 void watch_script_end(struct script_watch *sw)
 {
+	allow_emptying_if_slow(sw);
 	DL_DELETE(sw->sim->files->scripts, sw);
 }
 
@@ -249,6 +261,29 @@ static void check_counter(struct sim *s, enum script_file file, uint64_t session
 		         script_file_name(file), ull(old->counter), ull(new->counter));
 }
 
+/* A truncation covers those that other scripts on its host have begun since. */
+static void allow_emptying(const struct script_watch *sw)
+{
+	struct shared_file *f = &sw->sim->files->shared[FILE_CONF];
+	const struct script_watch *other;
+
+	DL_FOREACH (sw->sim->files->scripts, other) {
+		if (other->host != sw->host)
+			continue;
+		f->may_empty_at = max_u64(f->may_empty_at, other->truncation.version_after);
+		f->may_empty_below = max_u64(f->may_empty_below, other->truncation.n_records);
+	}
+}
+
+static void allow_emptying_if_slow(const struct script_watch *sw)
+{
+	const uint64_t age_us = host_now_us(sw->host) - sw->truncation.began_us;
+
+	if (sw->truncation.file_id != 0 &&
+	    age_us >= (sw->truncation.has_company ? AWAITED_WRITE_US : SLOW_WRITE_US))
+		allow_emptying(sw);
+}
+
 static void check_contents(struct sim *s, enum script_file file, uint64_t session)
 {
 	struct shared_file *f = &s->files->shared[file];
@@ -262,9 +297,12 @@ static void check_contents(struct sim *s, enum script_file file, uint64_t sessio
 		return;
 	sim_trace(s, "the file \"%s\" now has record %llu, from session %llu",
 	          script_file_name(file), ull(number), ull(session));
+	for (const struct script_watch *sw = s->files->scripts; sw != NULL; sw = sw->next)
+		allow_emptying_if_slow(sw);
 	if (file == FILE_FLOCKED || file == FILE_RANGED)
 		check_counter(s, file, session, number);
-	else if (number == 0 && f->may_empty_at < f->n_versions)
+	else if (number == 0 && f->may_empty_at < f->n_versions &&
+	         newest_record(f) >= f->may_empty_below)
 		sim_fail(s,
 		         "the file \"%s\" becomes empty, but no script has left this version empty",
 		         script_file_name(file));
@@ -472,6 +510,12 @@ void watch_files_check_reports(const struct kernel *k)
 
 /* ---- system calls: open and close ---- */
 
+static void begin_open_of_conf(struct script_watch *sw)
+{
+	sw->truncation.version_before = file_of_script(sw)->n_versions;
+	sw->truncation.began_us = host_now_us(sw->host);
+}
+
 static void end_open(struct script_watch *sw, const struct process *p)
 {
 	const struct open_file *opened = p->fds[p->call.fd];
@@ -481,6 +525,9 @@ static void end_open(struct script_watch *sw, const struct process *p)
 		return;
 	if (sw->file == FILE_CONF && (opened->flags & O_TRUNC) != 0) {
 		sw->truncation.file_id = opened->id;
+		sw->truncation.n_records = w->n_records;
+		sw->truncation.has_old_protocol =
+		        client_protocol_version(sw->host->client) < FS_VERSION_2_0;
 		sw->truncation.version_after = file_of_script(sw)->n_versions;
 	}
 	if (sw->file != FILE_OWNED)
@@ -510,21 +557,25 @@ static bool shows_other_descriptor(const struct process *p)
 	return false;
 }
 
-/* A script has opened a file with O_TRUNC, and now closes its last descriptor without a write. Allow a log entry to
- * empty the file, unless others have changed the file since open(2).
- *
- * The file must be empty when close(2) returns. */
-static void allow_emptying(struct script_watch *sw, const struct process *p)
+/* A script has opened a file with O_TRUNC, and closes a descriptor without a write. The mount looks only at this process and
+ * at the opener, which is this one or its parent. After the last close(2), the file must be empty, unless a second open
+ * file hides that. */
+static void begin_early_close(struct script_watch *sw, const struct process *p, bool is_last)
 {
-	struct shared_file *f = file_of_script(sw);
+	const struct open_file *closed = p->fds[p->call.fd];
+	const struct process *parent = kernel_find(p->kernel, p->parent);
+	bool is_kept = false;
 
-	if (sw->truncation.version_after > f->may_empty_at)
-		f->may_empty_at = sw->truncation.version_after;
-	if (!sw->truncation.has_failed && p->fds[p->call.fd]->n_descriptors == 1)
+	for (unsigned fd = 0; fd < PROCESS_FDS; fd++) {
+		is_kept |= !p->is_exiting && fd != p->call.fd && p->fds[fd] == closed;
+		is_kept |= parent != NULL && !parent->is_exiting && parent->fds[fd] == closed;
+	}
+	if (is_kept)
+		return;
+	allow_emptying(sw);
+	if (is_last && !sw->truncation.has_failed && closed->n_descriptors == 1 &&
+	    p->fds[SIMILAR_FD] == NULL && (parent == NULL || parent->fds[SIMILAR_FD] == NULL))
 		sw->truncation.due_pid = p->pid;
-	if (sw->truncation.due_pid == p->pid && p->fds[SIMILAR_FD] != NULL && !p->is_exiting)
-		sim_trace(sw->sim, "%s: close(2) must truncate beside another descriptor",
-		          sw->host->name);
 }
 
 static void begin_close(struct script_watch *sw, const struct process *p)
@@ -536,8 +587,8 @@ static void begin_close(struct script_watch *sw, const struct process *p)
 		sw->lock.is_held = false;
 	if (is_last)
 		sw->owned_ino = 0;
-	if (is_last && closed->id == sw->truncation.file_id)
-		allow_emptying(sw, p);
+	if (closed->id == sw->truncation.file_id)
+		begin_early_close(sw, p, is_last);
 }
 
 static void end_close(struct script_watch *sw, const struct process *p)
@@ -554,6 +605,23 @@ static void end_close(struct script_watch *sw, const struct process *p)
 }
 
 /* ---- system calls: read and write ---- */
+
+static void begin_read(struct script_watch *sw, const struct process *p)
+{
+	const struct shared_file *f = file_of_script(sw);
+	const struct script_watch *other;
+
+	sw->read.first_version = f->n_versions - 1;
+	sw->read.after_truncation = 0;
+	/* With timeout=, a truncation can fail before any call shows that. */
+	if (newest_record(f) == 0 || !options_waits_for_ever(&p->kernel->options))
+		return;
+	DL_FOREACH (sw->sim->files->scripts, other)
+		if (other->host == sw->host && other->file == sw->file &&
+		    other->truncation.file_id != 0 && !other->truncation.has_failed &&
+		    other->truncation.version_before == f->n_versions)
+			sw->read.after_truncation = sw->sim->files->n_failed_calls + 1;
+}
 
 static void end_read(struct script_watch *sw, const struct syscall *call)
 {
@@ -575,6 +643,10 @@ static void end_read(struct script_watch *sw, const struct syscall *call)
 	if (version == f->n_versions)
 		sim_fail(sw->sim, "%s: a process reads record %llu, which \"%s\" had not meanwhile",
 		         sw->host->name, ull(number), script_file_name(sw->file));
+	if (version == sw->read.first_version &&
+	    sw->read.after_truncation == sw->sim->files->n_failed_calls + 1)
+		sim_fail(sw->sim, "%s: a process reads what another one there had truncated before",
+		         sw->host->name);
 	sw->read.counter = sw->sim->files->records[number].counter;
 }
 
@@ -587,11 +659,15 @@ static void begin_write(struct script_watch *sw, struct syscall *call)
 
 	if (sw->file == FILE_CONF)
 		r.size = (uint32_t)rng_between(&sw->sim->rng, RECORD_BYTES_MIN, SYSCALL_BYTES_MAX);
+	if (sw->file == FILE_CONF && sw->truncation.has_old_protocol &&
+	    EXCUSED(OLD_PROTOCOL_MIXES_OVERWRITES))
+		r.size = SYSCALL_BYTES_MAX;
 	if (sw->lock.is_held && has_lost_lock_with_session(sw))
 		r.has_lost_lock = true;
 	call->size = r.size;
 	sw->running_write = add_record(sw->sim->files, r);
 	fill_record(call->bytes, sw->running_write, r.size);
+	allow_emptying_if_slow(sw);
 	sw->truncation.file_id = 0;
 }
 
@@ -660,11 +736,11 @@ void watch_syscall_begin(struct script_watch *sw, struct process *p)
 	switch (p->call.kind) {
 	case SYSCALL_OPEN:
 		if (sw->file == FILE_CONF)
-			sw->truncation.version_before = file_of_script(sw)->n_versions;
+			begin_open_of_conf(sw);
 		break;
 	case SYSCALL_READ:
 		if (p->call.offset == 0)
-			sw->read.first_version = file_of_script(sw)->n_versions - 1;
+			begin_read(sw, p);
 		break;
 	case SYSCALL_WRITE: begin_write(sw, &p->call); break;
 	case SYSCALL_FLOCK:
@@ -686,6 +762,7 @@ void watch_syscall_begin(struct script_watch *sw, struct process *p)
 void watch_syscall_end(struct script_watch *sw, const struct process *p)
 {
 	check_result(sw, p);
+	sw->sim->files->n_failed_calls += p->call.result < 0;
 	switch (p->call.kind) {
 	case SYSCALL_OPEN: end_open(sw, p); break;
 	case SYSCALL_READ: end_read(sw, &p->call); break;

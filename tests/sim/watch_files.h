@@ -33,6 +33,8 @@ struct script_watch {
 	bool has_failed;        /* a call has met an outage, or lacked space */
 	struct {
 		size_t first_version; /* the file's newest version when the script began to read */
+		/* If not 0, a script on this host had truncated that version, and this many calls had failed, plus 1. */
+		uint64_t after_truncation;
 		uint8_t bytes[2 * SYSCALL_BYTES_MAX];
 		/* The value of the counter that the script has read from the file. */
 		uint64_t counter;
@@ -43,6 +45,10 @@ struct script_watch {
 		uint64_t file_id;
 		/* How many versions the file had just before and just after it was opened with O_TRUNC. */
 		size_t version_before, version_after;
+		size_t n_records;  /* of all writes, just after it was opened */
+		uint64_t began_us; /* when the open(2) began, on its host's clock */
+		bool has_company;  /* another script has run on that host since */
+		bool has_old_protocol; /* the mount knew no other one at open(2) */
 		bool has_failed; /* a close(2) has failed, so the file need not be truncated */
 		pid_t due_pid; /* the process whose running close(2) must truncate the file, or 0 */
 	} truncation;

@@ -22,10 +22,10 @@ class OpenFile:
         self.is_read_only = flags & (os.O_ACCMODE | os.O_PATH) == os.O_RDONLY
         self.last_read = None  # (start, end)
         self.versions = []  # the contents that the mount may have kept; before the first read, those whose size the reader may know
+        self.is_outdated = False  # the reader has met other contents, so it gets its version up to the end
         self.lockers = set()  # the callers that have taken a lock since the last read
         self.may_overwrite = bool(flags & os.O_TRUNC) and not flags & os.O_APPEND
         self.overwrites, self.overwrites_at_open = overwrites, overwrites[self.inode]
-        self.on_stat()
 
     def size(self):
         return os.fstat(self.fd).st_size
@@ -47,7 +47,7 @@ class OpenFile:
         if self.last_read is None:
             return [old for old in self.versions if offset == 0 and count == len(old) < len(current)]
         start, end = self.last_read
-        return [old for old in self.versions if start < offset <= end and not current.startswith(old[:offset])]
+        return [old for old in self.versions if start < offset <= end and (self.is_outdated or not current.startswith(old[:offset]))]
 
     def accept_read(self, caller, offset, count, data, must_be_current):
         """Record that the mount has returned `data`. Returns whether exception 1 allows that."""
@@ -60,6 +60,7 @@ class OpenFile:
             allowed += self.older_versions(current, offset, count)
         matching = [version for version in allowed if version[offset:offset + count] == data and len(version) <= SMALL_FILE_BYTES]
         self.versions = matching if data else []
+        self.is_outdated = offset > 0 and (self.is_outdated or any(not current.startswith(old[:offset]) for old in self.versions))
         self.last_read = offset, offset + len(data)
         self.lockers.clear()
         return bool(matching)

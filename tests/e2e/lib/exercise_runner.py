@@ -193,11 +193,13 @@ class Run:
         elif call == "flock" and not wanted:
             file.lockers.add(step.caller)
         elif call in ("stat", "fstat") and wanted.startswith("size"):
-            inode = os.stat(arguments[0]).st_ino
-            for other in self.files:
-                if other.inode == inode:
-                    other.on_stat()
+            self.note_stat(os.stat(arguments[0]).st_ino)
         return got, wanted
+
+    def note_stat(self, inode):
+        for file in self.files:
+            if file.inode == inode:
+                file.on_stat()
 
     def add_handle(self, step, arguments, file, got):
         if step.call == "mmap" and got == "ENODEV" and KERNEL < (6, 6):
@@ -210,6 +212,7 @@ class Run:
         elif isinstance(wanted, int) and step.call != "dup":
             file = OpenFile(wanted, arguments[1] if step.call == "open" else os.O_RDWR, self.overwrites)
             self.files.append(file)
+            self.note_stat(file.inode)  # the mount cannot see an fstat(2) that follows
         if isinstance(got, int):
             self.handles_of(step.caller)[step.words[0]] = Handle(step.mount, got, wanted, file)
         return ["success" if isinstance(result, int) else result for result in (got, wanted)]
