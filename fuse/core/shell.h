@@ -116,9 +116,9 @@ struct mount_processes {
 	bool (*opens_by_handle)(const struct mount *m, pid_t tid);
 	/* Returns the length that the thread passed to copy_file_range(2), or 0 if it is unknown. */
 	uint64_t (*copy_length)(const struct mount *m, pid_t tid);
-	/* Whether the thread is in pwritev2(2) with RWF_APPEND on the inode, which it has opened with these flags. This
-	 * pointer may be NULL. */
-	bool (*appends)(const struct mount *m, pid_t tid, uint64_t ino, int flags);
+	/* If the thread is in pwritev2(2) on the inode, which it has opened with these flags, returns the flags of that call.
+	 * Otherwise returns 0. This pointer may be NULL. */
+	unsigned (*write_flags)(const struct mount *m, pid_t tid, uint64_t ino, int flags);
 	/* Get the user and group with which the thread accesses files (fsuid and fsgid). If they are unknown, *who does
 	 * not change. */
 	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);

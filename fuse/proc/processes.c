@@ -492,15 +492,15 @@ static uint64_t find_copy_length(const struct mount *m, pid_t tid)
 }
 
 /* The descriptor is checked too, because the request may be that of an earlier, asynchronous write to another file. */
-static bool appends(const struct mount *m, pid_t tid, uint64_t ino, int flags)
+static unsigned find_write_flags(const struct mount *m, pid_t tid, uint64_t ino, int flags)
 {
 	uint64_t args[CALL_ARGS] = {0};
 	char name[16];
 
-	if (await_system_call(tid, args) != SYS_pwritev2 || (args[5] & RWF_APPEND) == 0)
-		return false;
+	if (await_system_call(tid, args) != SYS_pwritev2 || args[5] == 0)
+		return 0;
 	(void)snprintf(name, sizeof(name), "%d", (int)args[0]);
-	return matches(m, tid, name, ino, flags) == PROCESS_YES;
+	return matches(m, tid, name, ino, flags) == PROCESS_YES ? (unsigned)args[5] : 0;
 }
 
 /* Only the place of a wait depends on this. A call that is not known to be repeated after ESTALE is CALL_UNKNOWN: one that
@@ -619,7 +619,7 @@ const struct mount_processes linux_processes = {
         .reads_at_offset = reads_at_offset,
         .opens_by_handle = opens_by_handle,
         .copy_length = find_copy_length,
-        .appends = appends,
+        .write_flags = find_write_flags,
         .find_user = find_user,
         .call_kind = find_call_kind,
         .is_host_stopping = host_is_shutting_down,

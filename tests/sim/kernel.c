@@ -182,6 +182,10 @@ void kernel_enter(struct process *p)
 	p->called_host_us = host_now_us(k->host);
 	p->timeout_ms = k->options.timeout_ms;
 	p->cut_until_us = find_cut_end_us(k->host);
+	if (p->cut_until_us > p->called_us &&
+	    repeated_calls_find(&k->mount.repeated_calls, p->pid) != NULL &&
+	    EXCUSED(SECOND_WAIT_STAYS_IN_PLACE))
+		p->cut_until_us = 0;
 }
 
 bool kernel_has_old_call(const struct kernel *k)
@@ -273,7 +277,8 @@ static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint
 	for (unsigned fd = 0; p != NULL && !p->is_exiting && fd < PROCESS_FDS; fd++) {
 		const struct open_file *f = p->fds[fd];
 
-		if (f != NULL && f->ino == ino && ((f->flags ^ flags) & (O_ACCMODE | O_APPEND)) == 0)
+		if (f != NULL && f->ino == ino &&
+		    ((f->flags ^ flags) & (O_ACCMODE | O_APPEND)) == 0)
 			return PROCESS_YES;
 	}
 	return PROCESS_NO;

@@ -62,6 +62,7 @@ struct syscall {
 	unsigned fd;
 	int flags;
 	bool waits, has_range;
+	bool has_truncating_file; /* `fd` was opened with O_TRUNC */
 	const char *name, *old_name;
 	uint32_t offset, size;
 	uint8_t bytes[SYSCALL_BYTES_MAX];

@@ -57,6 +57,15 @@ static bool may_lack_result(const struct process *p)
 	       EXCUSED(ENDED_SESSION_HIDES_OUTCOME);
 }
 
+static bool may_report_truncation(const struct process *p)
+{
+	const struct syscall *call = &p->call;
+
+	return (call->kind == SYSCALL_CLOSE || call->kind == SYSCALL_FSYNC) &&
+	       call->has_truncating_file && means_outage(call->result) &&
+	       !options_waits_for_ever(&p->kernel->options) && EXCUSED(TRUNCATION_FAILS_UNSEEN);
+}
+
 void mount_check_syscall(const struct process *p)
 {
 	const struct kernel *k = p->kernel;
@@ -74,6 +83,8 @@ void mount_check_syscall(const struct process *p)
 		return;
 	/* The outcome of a change is unknown if its program does not wait for it. */
 	if (call->result == -ETIMEDOUT && (is_stopped || p->is_exiting))
+		return;
+	if (may_report_truncation(p))
 		return;
 	if (!options_waits_for_ever(&k->options) || !means_outage(call->result))
 		check_error(&(struct failed_call){k->host, p->timeout_ms, .is_of_mount = true},

@@ -258,6 +258,7 @@ void syscall_start(struct process *p, process_step on_return)
 
 	p->on_return = on_return;
 	p->call.result = 0;
+	p->call.has_truncating_file = f != NULL && (f->flags & O_TRUNC) != 0;
 	kernel_enter(p);
 	switch (p->call.kind) {
 	case SYSCALL_OPEN:

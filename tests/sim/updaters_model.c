@@ -27,6 +27,7 @@ struct value {
 	uint64_t base;       /* the value from which it was computed */
 	raft_index shown_at; /* the entry that made it the contents of its file; 0: none */
 	bool is_written, is_refused;
+	bool is_empty; /* a program has opened the file with O_TRUNC, and was slow to write */
 
 	uint64_t ino, began_us; /* of its write(2) */
 	bool awaits_log; /* its file had a name then, and the write has not reached the log yet */
@@ -159,6 +160,12 @@ static void follow_file(struct updaters_model *m, enum updated_file file)
 	f->ino = read_attr(m, resolve).ino;
 	if (f->ino == 0 || file == UPDATED_LOG)
 		return;
+	if (file == UPDATED_IN_PLACE && read_attr(m, resolve).size == 0) {
+		if (!m->values[f->value].is_empty)
+			f->value = add_value(
+			        m, (struct value){.shown_at = last_index(m), .is_empty = true});
+		return;
+	}
 	number = read_value(m, f->ino, 0);
 	if (number != f->value && number != FIRST_VALUE)
 		check_update(m, file, number);
@@ -232,9 +239,25 @@ static bool may_read_old_value(const struct update *u)
 	return read == READ_AVAILABLE && u->was_stale && EXCUSED(STALE_READ_IS_OLD);
 }
 
+/* All empty values look alike. So this takes the oldest one that `u` may read, or else the newest. */
+static uint64_t find_value_read(const struct updaters_model *m, const struct update *u,
+                                const struct syscall *call)
+{
+	const bool may_be_old = u->kernel->options.read == READ_LOCAL || u->was_stale;
+	const raft_index oldest = may_be_old ? u->seen_at : max_u64(u->seen_at, u->current_at);
+	uint64_t found = 0;
+
+	if (call->result == 0 && u->file == UPDATED_IN_PLACE)
+		for (uint64_t n = 0; n < m->n_values; n++)
+			if (m->values[n].is_empty &&
+			    (found == 0 || m->values[found].shown_at < oldest))
+				found = n;
+	return found != 0 ? found : parse_value(m, call->bytes, (size_t)call->result);
+}
+
 static void end_read(struct updaters_model *m, struct update *u, const struct syscall *call)
 {
-	const uint64_t base = parse_value(m, call->bytes, (size_t)call->result);
+	const uint64_t base = find_value_read(m, u, call);
 	const raft_index shown_at = m->values[base].shown_at;
 	const char *host = u->kernel->host->name, *path = updated_paths[u->file];
 

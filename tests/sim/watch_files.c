@@ -43,7 +43,8 @@ struct shared_file {
 	/* A log entry is allowed to empty the file as long as n_versions does not exceed this value. It is raised when
 	 * a script opens the file with O_TRUNC, and is slow to write, or closes it first. */
 	size_t may_empty_at;
-	uint64_t may_empty_below; /* the same for records whose write(2) began before such an open(2) returned */
+	uint64_t
+	        may_empty_below; /* the same for records whose write(2) began before such an open(2) returned */
 	uint64_t n_breaks; /* how often an administrator has broken the file's locks */
 };
 

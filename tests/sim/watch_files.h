@@ -45,9 +45,9 @@ struct script_watch {
 		uint64_t file_id;
 		/* How many versions the file had just before and just after it was opened with O_TRUNC. */
 		size_t version_before, version_after;
-		size_t n_records;  /* of all writes, just after it was opened */
-		uint64_t began_us; /* when the open(2) began, on its host's clock */
-		bool has_company;  /* another script has run on that host since */
+		size_t n_records;      /* of all writes, just after it was opened */
+		uint64_t began_us;     /* when the open(2) began, on its host's clock */
+		bool has_company;      /* another script has run on that host since */
 		bool has_old_protocol; /* the mount knew no other one at open(2) */
 		bool has_failed; /* a close(2) has failed, so the file need not be truncated */
 		pid_t due_pid; /* the process whose running close(2) must truncate the file, or 0 */

@@ -35,6 +35,7 @@ static const struct field request_list[] = {
         [24] = FIELD(needs_name),
         [25] = FIELD(is_repetition),
         [26] = FIELD(is_acknowledged),
+        [27] = FIELD(follows_grant),
 };
 #undef STRUCT
 

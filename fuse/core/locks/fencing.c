@@ -15,7 +15,8 @@ static bool descends_from(const struct mount *m, pid_t tid, pid_t ancestor)
 {
 	if (ancestor <= INIT_PID)
 		return ancestor == INIT_PID && tid == INIT_PID;
-	return tid == ancestor || m->shell->processes->descends_from(m, tid, ancestor) == PROCESS_YES;
+	return tid == ancestor ||
+	       m->shell->processes->descends_from(m, tid, ancestor) == PROCESS_YES;
 }
 
 static bool is_visible(const struct mount *m, pid_t tid)
@@ -83,19 +84,21 @@ bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid
 			break;
 	}
 	/* A mapping keeps an open file without a descriptor. */
-	return !l->bytes && descends_from(m, tid, l->file->mapper);
+	return !l->bytes && !l->file->is_released && descends_from(m, tid, l->file->mapper);
 }
 
 static bool is_marked(const struct held_lock *l, const struct file *f)
 {
-	for (size_t at = 0; at < l->mapped_handles.len; at += sizeof(f->handle))
-		if (memcmp(l->mapped_handles.data + at, &f->handle, sizeof(f->handle)) == 0)
+	for (size_t at = 0; at < l->marked_handles.len; at += sizeof(f->handle))
+		if (memcmp(l->marked_handles.data + at, &f->handle, sizeof(f->handle)) == 0)
 			return true;
 	return false;
 }
 
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f)
 {
+	if (l->released_after != 0 && f->handle > l->released_after)
+		return false;
 	if (f == l->file || is_marked(l, f) || descends_from(m, f->pid, l->pid) ||
 	    fencing_covers_thread(m, l, f->pid))
 		return true;
@@ -108,19 +111,34 @@ bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const
 	return file_is_held_by(m, f, l->pid) == PROCESS_YES;
 }
 
-void fencing_mark_files(const struct mount *m, struct held_lock *l, const struct inode *i)
+static void drop_marks_of_closed_files(const struct mount *m, struct held_lock *l)
 {
-	for (const struct file *f = i->files; f != NULL; f = f->next)
-		if ((f->flags & O_ACCMODE) == O_RDWR && !is_marked(l, f) &&
-		    fencing_covers_file(m, l, f))
-			buf_put(&l->mapped_handles, &f->handle, sizeof(f->handle));
+	uint64_t *handles = (uint64_t *)(void *)l->marked_handles.data;
+	size_t n = 0;
+
+	for (size_t k = 0; k < l->marked_handles.len / sizeof(*handles); k++)
+		if (file_find(m, handles[k]) != NULL)
+			handles[n++] = handles[k];
+	l->marked_handles.len = n * sizeof(*handles);
 }
 
-void fencing_mark_for_all_locks(const struct mount *m, const struct inode *mapped)
+void fencing_mark_file(const struct mount *m, const struct file *f)
 {
-	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
-		for (struct held_lock *l = i->locks; l != NULL; l = l->next)
-			fencing_mark_files(m, l, mapped);
+	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
+		for (struct held_lock *l = i->locks; l != NULL; l = l->next) {
+			if (f == l->file || is_marked(l, f) || !fencing_covers_file(m, l, f))
+				continue;
+			drop_marks_of_closed_files(m, l);
+			buf_put(&l->marked_handles, &f->handle, sizeof(f->handle));
+		}
+	}
+}
+
+void fencing_mark_mapped_files(const struct mount *m, const struct inode *i)
+{
+	for (const struct file *f = i->files; f != NULL; f = f->next)
+		if ((f->flags & O_ACCMODE) == O_RDWR)
+			fencing_mark_file(m, f);
 }
 
 /* ---- fenced requests ---- */
@@ -154,7 +172,8 @@ static bool covers_change(const struct request *r, const struct held_lock *l)
 	const struct fs_op *op = &r->args.op;
 
 	if (op->kind == FS_OP_LOCK)
-		return !held_lock_is_released(l) && l->file->inode == r->inode && l->owner == op->lock_owner &&
+		return !held_lock_is_released(l) && l->file->inode == r->inode &&
+		       l->owner == op->lock_owner &&
 		       l->bytes == ((op->flags & FS_F_LOCK_BYTES) != 0);
 	if (op->kind == FS_OP_UNLOCK || op->kind == FS_OP_LOCK_MAP)
 		return false;

@@ -26,11 +26,11 @@ bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid
 /* Whether a holder of `l` has opened `f`, or has inherited it. */
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f);
 
-/* Remember through which files a holder of `l` may have mapped `i`. Its changed pages then stay fenced if it exits, or
- * loses its parent. */
-void fencing_mark_files(const struct mount *m, struct held_lock *l, const struct inode *i);
-/* The same for each lock. Call this before write-backs are acknowledged, because their programs can then exit. */
-void fencing_mark_for_all_locks(const struct mount *m, const struct inode *mapped);
+/* Remember the locks whose holders have `f`. Its truncation and its changed pages then stay fenced if the program exits,
+ * or loses its parent, before they are applied. */
+void fencing_mark_file(const struct mount *m, const struct file *f);
+/* The same for each file through which `i` may be mapped for writing. */
+void fencing_mark_mapped_files(const struct mount *m, const struct inode *i);
 
 /* Append the fence for a change that is sent now. */
 void fencing_put_fence(const struct mount *m, struct buf *fence);

@@ -14,7 +14,9 @@ struct held_lock {
 	struct buf ranges;
 	pid_t pid;         /* the process that last took the lock; for flock(2), its thread */
 	struct file *file; /* the open file through which the lock was last taken */
-	struct buf mapped_handles; /* uint64_t; see fencing_mark_files() */
+	struct buf marked_handles; /* uint64_t; see fencing_mark_file() */
+	/* mount.last_handle when its program released it or closed its file; 0: that has not happened, or is not known. */
+	uint64_t released_after;
 	/* The token with which a read proves the lock. It is 0 if the reply to the LOCK was lost. */
 	uint64_t token;
 	uint64_t

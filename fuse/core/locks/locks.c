@@ -45,9 +45,16 @@ void held_lock_remove(struct mount *m, struct held_lock *l)
 	if (l->lost)
 		DL_DELETE2(m->lost_locks, l, lost_prev, lost_next);
 	DL_DELETE(l->file->inode->locks, l);
-	buf_free(&l->mapped_handles);
+	buf_free(&l->marked_handles);
 	buf_free(&l->ranges);
 	free(l);
+}
+
+void held_lock_release(const struct mount *m, struct held_lock *l, uint64_t start, uint64_t end)
+{
+	lock_ranges_remove(&l->ranges, start, end);
+	if (held_lock_is_released(l) && l->released_after == 0)
+		l->released_after = m->last_handle;
 }
 
 static bool op_has_owner(const struct fs_op *op, uint64_t owner, bool bytes)
@@ -226,7 +233,7 @@ void held_lock_lose(struct mount *m, struct held_lock *l)
 	held_lock_restore_loss(m, l);
 	for (const struct pages *mapped = m->pages.all; mapped != NULL; mapped = mapped->next)
 		if (mapped->is_writable)
-			fencing_mark_files(m, l, mapped->inode);
+			fencing_mark_mapped_files(m, mapped->inode);
 	if (p != NULL && p->version != 0) {
 		p->must_remove = true;
 		mount_set_timer(m, MOUNT_TIMER_PAGES, 0);

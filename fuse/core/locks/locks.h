@@ -30,6 +30,8 @@ static inline bool lock_op_is_of_bytes(const struct fs_op *op)
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes); /* or NULL */
 struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool bytes);
 void held_lock_remove(struct mount *m, struct held_lock *l);
+/* The program has unlocked the bytes from `start` up to `end`. */
+void held_lock_release(const struct mount *m, struct held_lock *l, uint64_t start, uint64_t end);
 /* Whether the nodes must have `l` unless it was broken: its session lives, and no request is about to end it. */
 bool held_lock_is_settled(const struct held_lock *l);
 

@@ -118,7 +118,8 @@ bool truncation_order_holds_back(const struct request *r, struct file **send_now
 			continue;
 		waits = true;
 		if (f->inode->truncation == NULL &&
-		    (changes_contents_of(r, f) || (comes_from_opener(r, f) && !has_writer(f->inode))))
+		    (changes_contents_of(r, f) ||
+		     (comes_from_opener(r, f) && !has_writer(f->inode))))
 			*send_now = f;
 	}
 	if (waits && *send_now == NULL)

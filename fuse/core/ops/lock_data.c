@@ -89,13 +89,14 @@ static bool is_outdated_for(const struct mount *m, const struct inode *i, pid_t 
 static void attributes_done(struct request *r, const struct fs_result *res);
 
 /* `after` is the inode that the search for other files has reached. */
-static void start_update(struct request *r, uint64_t ino, uint64_t after, unsigned n_done)
+static void start_update(fuse_req_t req, uint64_t ino, uint64_t after, unsigned n_done)
 {
-	request_start(r->mount, request_take(r),
+	request_start(mount_of(req), req,
 	              &(struct request_args){.kind = REQUEST_QUIET,
 	                                     .op = {.kind = FS_OP_GETATTR, .ino = ino},
 	                                     .done = attributes_done,
 	                                     .handles_errors = true,
+	                                     .follows_grant = true,
 	                                     .ino = ino,
 	                                     .offset = after,
 	                                     .tries = n_done + 1});
@@ -113,7 +114,7 @@ static void update_next_file(struct request *r, uint64_t after, unsigned n_done,
 	if (next == NULL || n_done >= UPDATES_MAX || r->interrupted || code == RFS_ENOQUORUM)
 		request_reply_code(r, 0);
 	else
-		start_update(r, next->ino, next->ino, n_done);
+		start_update(request_take(r), next->ino, next->ino, n_done);
 }
 
 static void update_done(struct request *r, const struct fs_result *res)
@@ -122,7 +123,8 @@ static void update_done(struct request *r, const struct fs_result *res)
 	const bool is_open = res->err == 0 && i != NULL && i->files != NULL;
 
 	/* The kernel may have ignored the reply that has set kernel_size. */
-	if (is_open && r->args.size > 0 && r->args.size == i->kernel_size && is_open_for_appending(i))
+	if (is_open && r->args.size > 0 && r->args.size == i->kernel_size &&
+	    is_open_for_appending(i))
 		r->mount->shell->kernel.grow_file(r->mount, i->ino, r->args.size);
 	else if (is_open)
 		pages_tell_size(r->mount, i, r->args.size);
@@ -166,7 +168,13 @@ void lock_data_reply_to_grant(struct request *r)
 	if (r->source == SOURCE_CACHE)
 		request_reply_code(r, 0);
 	else if (needs_update_of_locked_file(r))
-		start_update(r, i->ino, 0, 0);
+		start_update(request_take(r), i->ino, 0, 0);
 	else
 		update_next_file(r, 0, 0, 0);
+}
+
+void lock_data_continue_after_grant(fuse_req_t req, struct file *f)
+{
+	f->inode->was_locked = true;
+	start_update(req, f->inode->ino, 0, 0);
 }

@@ -20,5 +20,7 @@ bool lock_data_write_back(struct mount *m, const struct held_lock *l);
 
 /* Reply to the LOCK `r`, which has succeeded. */
 void lock_data_reply_to_grant(struct request *r);
+/* The same after a handover, if the previous process has got the lock through `f`. */
+void lock_data_continue_after_grant(fuse_req_t req, struct file *f);
 
 #endif

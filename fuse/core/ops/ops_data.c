@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/uio.h>
 #include <utlist.h>
 #include "../open_files/commands.h"
 #include "../caches/entries.h"
@@ -212,14 +213,20 @@ static void release_done(struct request *r, const struct fs_result *res)
 	end_file(r->mount, r->args.file);
 }
 
-static bool begin_write_back(struct mount *m, const struct file *f)
+/* Returns whether the locks of `f` must wait for pages or truncations before they end. */
+static bool begin_releasing_locks(struct mount *m, const struct file *f, bool *awaits_pages)
 {
-	bool must_wait = false;
+	bool awaits_truncations = false;
 
-	for (const struct held_lock *l = f->inode->locks; l != NULL; l = l->next)
-		if (l->file == f)
-			must_wait |= lock_data_write_back(m, l);
-	return must_wait;
+	for (struct held_lock *l = f->inode->locks; l != NULL; l = l->next) {
+		if (l->file != f)
+			continue;
+		*awaits_pages |= lock_data_write_back(m, l);
+		awaits_truncations |= !l->lost && m->truncations.pending != NULL;
+		if (l->released_after == 0)
+			l->released_after = m->last_handle;
+	}
+	return *awaits_pages || awaits_truncations;
 }
 
 /* Pending truncations must be applied before the file's locks end, and so must the write-back of their holder's pages. */
@@ -235,9 +242,7 @@ void file_release(struct mount *m, struct file *f)
 		return;
 	}
 	f->is_released = true;
-	a.awaits_pages = begin_write_back(m, f);
-	if (f->truncation.state == TRUNCATION_PENDING || a.awaits_pages ||
-	    (m->truncations.pending != NULL && locks_has_lock_of_file(f))) {
+	if (begin_releasing_locks(m, f, &a.awaits_pages) || f->truncation.state == TRUNCATION_PENDING) {
 		a.ino = f->inode->ino;
 		request_start(m, NULL, &a);
 	} else {
@@ -316,6 +321,16 @@ static void write_done(struct request *r, const struct fs_result *res)
 	(void)send_reply_write(request_take(r), r->args.size);
 }
 
+#define WRITE_NOAPPEND 0x20u /* RWF_NOAPPEND, which Debian 12's headers lack */
+
+static bool has_write_flag(fuse_req_t req, const struct file *f, const struct fuse_file_info *fi,
+                           unsigned flag)
+{
+	const struct mount *m = mount_of(req);
+
+	return (m->shell->processes->write_flags(m, fuse_req_ctx(req)->pid, f->inode->ino, fi->flags) & flag) != 0;
+}
+
 /* The kernel does not pass RWF_APPEND on. It sends such a write to the end of the file that it knows, where another host
  * may have written. Only /proc shows the flag, and asking for each write would slow all sequential writers. So the mount
  * stops asking when a program has extended existing contents at an offset of its own: such a program must be the only
@@ -327,10 +342,11 @@ static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t 
 
 	if (fi->writepage) /* mapped pages are written to their own offset, even with O_APPEND */
 		return false;
+	if (f == NULL || f->inode == NULL || m->shell->processes->write_flags == NULL)
+		return (fi->flags & O_APPEND) != 0;
+	/* The kernel does not pass RWF_NOAPPEND on either. */
 	if ((fi->flags & O_APPEND) != 0)
-		return true;
-	if (f == NULL || f->inode == NULL || m->shell->processes->appends == NULL)
-		return false;
+		return offset == f->inode->kernel_size || !has_write_flag(req, f, fi, WRITE_NOAPPEND);
 	if (f->extends == EXTENDS_AT_OFFSETS && f->extends_locks_seq == m->locks_seq)
 		return false;
 	if (f->extends != EXTENDS_BY_APPENDING && offset < f->inode->kernel_size)
@@ -338,7 +354,7 @@ static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t 
 	/* Most small files get one write, just after they were created or truncated. */
 	if (offset == 0 && (f->flags & (O_TRUNC | O_EXCL)) != 0)
 		return false;
-	if (m->shell->processes->appends(m, fuse_req_ctx(req)->pid, f->inode->ino, fi->flags)) {
+	if (has_write_flag(req, f, fi, RWF_APPEND)) {
 		f->extends = EXTENDS_BY_APPENDING;
 		return true;
 	}

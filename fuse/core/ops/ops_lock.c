@@ -106,7 +106,7 @@ static void release_lost_lock(struct mount *m, struct held_lock *l)
 {
 	const struct fs_op unlock = unlock_all_op(l->file->inode, l);
 
-	buf_clear(&l->ranges);
+	held_lock_release(m, l, 0, lock_range_end(0, 0));
 	if (!mount_has_unwritten_pages(m))
 		give_up_lost_lock(m, l);
 	else if (!locks_has_own_unlock(l->file->inode, &unlock))
@@ -181,6 +181,7 @@ static void note_grant(struct request *r, const struct fs_result *res)
 		l->confirmed_index = index;
 	if (res->err == 0)
 		lock_ranges_add(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
+	l->released_after = 0;
 	l->pid = bytes && op->lock.pid != 0 ? (pid_t)op->lock.pid : r->caller;
 	l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 && !keeps_exclusive;
 	l->was_awaited = (op->flags & FS_F_LOCK_WAIT) != 0;
@@ -264,7 +265,7 @@ static void unlock_process(struct mount *m, fuse_req_t req, struct file *f, uint
 		return;
 	}
 	lost_locks_note_release(m, l);
-	buf_clear(&l->ranges);
+	held_lock_release(m, l, 0, lock_range_end(0, 0));
 	a.op = unlock_all_op(f->inode, l);
 	a.awaits_pages = must_follow_pages(m, &a.op);
 	if (m->closing || fuse_req_interrupted(req)) {
@@ -355,7 +356,7 @@ static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 	optimistic_unlock(mount_of(req), f->inode, op);
 	if (l != NULL) {
 		lost_locks_note_release(mount_of(req), l);
-		lock_ranges_remove(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
+		held_lock_release(mount_of(req), l, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
 	}
 	if (l != NULL && l->lost && l->ranges.len == 0)
 		release_lost_lock(mount_of(req), l);
@@ -379,7 +380,9 @@ static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
 	const struct mount *m = mount_of(req);
 	const bool was_sent = m->resumed != NULL && m->resumed->change != 0;
 
-	if (l != NULL && l->lost && !held_lock_is_released(l))
+	if (m->resumed != NULL && m->resumed->follows_grant)
+		lock_data_continue_after_grant(req, f);
+	else if (l != NULL && l->lost && !held_lock_is_released(l))
 		(void)send_reply_err(req, errno_of_lost_lock(l, op));
 	else if (past_has(m, op->ino) && (op->flags & FS_F_LOCK_SHARED) != 0)
 		(void)send_reply_err(req, 0); /* the past has no writers */

@@ -11,7 +11,7 @@
 bool progress_never_times_out(const struct request *r)
 {
 	return progress_is_blocking_lock(r) || locks_is_own_unlock(r) || owned_is_removal(r) ||
-	       r->args.op.kind == FS_OP_RELEASE || (r->own && r->args.awaits_pages);
+	       r->args.op.kind == FS_OP_RELEASE || (r->own && request_is_barrier(r));
 }
 
 bool progress_has_no_signals(const struct request *r)

@@ -468,8 +468,12 @@ static bool is_final_stale_result(struct request *r, const struct fs_result *res
 	       (r->mount->stale && (stale_reads_has_own_answer(r) || timeouts_is_overdue(r)));
 }
 
-static bool has_had_no_effect(const struct request *r, int code)
+static bool can_be_repeated(const struct request *r, int code)
 {
+	/* A truncation that is repeated finds nothing left to do. */
+	if (r->args.kind == REQUEST_TRUNCATION && options_waits_for_ever(r->mount->options) &&
+	    (code == RFS_EUNKNOWN || code == RFS_ESESSION))
+		return true;
 	if (r->is_change)
 		return code == RFS_ENOQUORUM || code == RFS_ELOCKLOST || (code == RFS_ESESSION && locks_can_retry(r));
 	return code == RFS_ENOQUORUM && mount_reads_available(r->mount);
@@ -492,7 +496,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 		end_stale_read(r, res);
 	else if (res->err == RFS_EPRECONDITION && (sent->flags & FS_F_NAMED) != 0)
 		handle_nameless_file(r, sent);
-	else if (has_had_no_effect(r, res->err))
+	else if (can_be_repeated(r, res->err))
 		retry_request(r, sent);
 	else if (res->err == RFS_ESESSION && r->interrupted && progress_is_blocking_lock(r))
 		request_fail(r, -EINTR);
@@ -512,6 +516,7 @@ static void start_truncation(struct mount *m, struct file *f)
 	        .ino = f->inode->ino,
 	};
 
+	fencing_mark_file(m, f);
 	request_start(m, NULL, &a);
 }
 
@@ -648,6 +653,7 @@ struct saved_request request_describe(const struct request *r)
 	        .extends_command = r->extends_command,
 	        .needs_name = progress_of(r)->needs_name,
 	        .is_acknowledged = r->args.is_acknowledged,
+	        .follows_grant = r->args.follows_grant,
 	        .is_repetition = call != NULL && call->awaits_step,
 	};
 }

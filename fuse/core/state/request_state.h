@@ -58,6 +58,7 @@ struct request_args {
 	bool skips_cache;     /* the answer must come from a node */
 	bool is_acknowledged; /* see requests/acknowledged.h */
 	bool awaits_pages;    /* wait until the pages that a lock needs are written and removed */
+	bool follows_grant;   /* its LOCK has succeeded; see ops/lock_data.h */
 	struct file *file;    /* the open file that the request uses; NULL: none */
 	uint64_t ino;         /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner;  /* the kernel's id of the calling process; or 0 */
@@ -164,6 +165,7 @@ struct saved_request {
 	bool extends_command;
 	bool needs_name;
 	bool is_acknowledged;
+	bool follows_grant;
 	bool is_repetition; /* see repeated_call.awaits_step */
 };
 

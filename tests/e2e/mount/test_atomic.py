@@ -7,7 +7,9 @@ import os
 import subprocess
 import time
 
-from harness import LIBC, check, equal, limit
+from harness import LIBC, Skipped, check, equal, errno_of, limit
+
+RWF_NOAPPEND = 0x20
 
 
 class Beside:
@@ -189,6 +191,16 @@ def test_rwf_append_keeps_what_the_other_host_has_appended(shared):
             os.pwritev(here.fileno(), [b"a"], 0, os.RWF_APPEND)
             os.pwritev(here.fileno(), [bytes([number])], 0, os.RWF_DSYNC)
     equal((a / "log").read_bytes(), b"3:bababa", "the file")
+
+
+def test_rwf_noappend_writes_at_its_offset(shared):
+    a, b = shared.fresh()
+    with open(a / "log", "ab", 0) as f:
+        f.write(b"abc")
+        if errno_of(os.pwritev, f.fileno(), [b"X"], 1, RWF_NOAPPEND) in ("EOPNOTSUPP", "ENOTSUP"):
+            raise Skipped("RWF_NOAPPEND needs Linux 6.9")
+        f.write(b"d")
+    equal((b / "log").read_bytes(), b"aXcd", "the file")
 
 
 def test_only_one_process_on_all_mounts_can_create_a_file_exclusively(shared):

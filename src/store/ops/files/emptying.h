@@ -10,7 +10,8 @@
 struct emptying {
 	bool happens;
 	bool is_overwrite;
-	uint64_t size_after; /* so many bytes at the end of the file stay, because they were appended since open(2) */
+	uint64_t
+	        size_after; /* so many bytes at the end of the file stay, because they were appended since open(2) */
 };
 
 /* `op` is a WRITE, FALLOCATE, COPY or SETATTR of the size of `n`. */
