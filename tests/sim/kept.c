@@ -38,7 +38,7 @@ const struct kept_plan kept_plans[] = {
          "answers request $N of client $M with -28;"
          "client $M: worker *: result 0"},
         /* An UNLOCK of an ended session ends after a late refusal. */
-        {"unlock_of_ended_session", 3,
+        {"unlock_of_ended_session", 4,
          "plain,clients=3,workstations=2,founders=1,expire=4,fault_every_us=100000,"
          "short_us=415921",
          "$M: sends request $N (unlock;"
@@ -76,7 +76,7 @@ const struct kept_plan kept_plans[] = {
          "node $b: reaches node $a;"
          "{$a gets an old address from $b}"},
         /* A witness does not wait for the snapshot of a dead leader. */
-        {"witness_snapshot_of_dead_leader", 19,
+        {"witness_snapshot_of_dead_leader", 38,
          "plain,clients=2,witness=1,flush_entries=2,keep_entries=0,crash=5,"
          "fault_every_us=400000",
          "{$a is the witness, $a is receiving a snapshot from $b, not $b runs};"
@@ -102,7 +102,7 @@ const struct kept_plan kept_plans[] = {
          "editor *: sends request * to node $a {$a leads, $a has a full log};"
          "versions found beside a hog"},
         /* A directory that is removed later has its names between two points. */
-        {"hog_removes_tree", 216808,
+        {"hog_removes_tree", 216810,
          "plain,editors=2,hog=1,burst=11,founders=4,run_us=5800000,flush_entries=1,"
          "keep_entries=0,drop=68,change=20,nodes=4",
          "point * of kind;"
@@ -191,7 +191,7 @@ const struct kept_plan kept_plans[] = {
          "$a sends a large entry to $d, $a sends a large entry to $e};"
          "the write has taken"},
         /* Other voters receive an entry while the leader hands over without it. */
-        {"hurried_handover", 155, "plain,transfers=1,founders=3",
+        {"hurried_handover", 201, "plain,transfers=1,founders=3",
          "{$a hurries a handover to $b, $a has a newer log than $b, "
          "$c has part of a frame from $a};"
          "node $b: leader in"},
@@ -244,7 +244,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: *is rejected, so this host uses;"
          "syncer $M: error: cannot fetch version"},
         /* After a jump of its clock, a host on a large board still polls for its turn. */
-        {"poll_after_clock_jump", 32, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"poll_after_clock_jump", 43, "plain,sync_turns,sync_edits=0,history,founders=1",
          "the board has a shortlist;"
          "syncer $M: its clock jumps {soon};"
          "the board has a shortlist;"
@@ -272,7 +272,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: rolled back to version {soon};"
          "syncer $M: the service falls sick {soon}"},
         /* The old site returns as standbys, and the administrator switches back. */
-        {"takeover_and_way_back", 26,
+        {"takeover_and_way_back", 32,
          "plain,clients=1,client_think_us=200000,certs=1,standbys=2,takeover=1",
          "the main site is cut off {$a has the voter $b, $a is a learner};"
          "node $a: takes over;"

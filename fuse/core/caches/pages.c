@@ -258,8 +258,10 @@ static void distrust(const struct mount *m, struct pages *p)
 	if (p->is_distrusted)
 		return;
 	p->is_distrusted = p->must_remove = true;
-	if (p->is_writable) /* its programs can exit once their write-backs are acknowledged */
-		fencing_mark_mapped_files(m, p->inode);
+	/* A program can exit once its write-backs are acknowledged. */
+	for (const struct file *f = p->inode->files; f != NULL; f = f->next)
+		if (file_may_change_pages(f))
+			fencing_mark_file(m, f);
 }
 
 /* Remove the pages if their poll gets no answer, so that the next access waits. Returns when to call this again. */
@@ -420,8 +422,9 @@ void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t s
 	p->was_read = true;
 	DL_FOREACH (i->files, f)
 		p->is_writable = p->is_writable || (f->flags & O_ACCMODE) == O_RDWR;
-	if (p->is_writable && !was_writable && m->lost_locks != NULL)
-		fencing_mark_mapped_files(m, i);
+	if (p->is_writable && !was_writable)
+		for (struct held_lock *l = m->lost_locks; l != NULL; l = l->lost_next)
+			fencing_mark_mapped_files(m, l, i);
 	if (p->is_writable)
 		clean_pages_add(&p->clean_pages, offset, size, res->data, res->data_len);
 	if (p->version == 0 || res->attr.version < p->version)

@@ -183,6 +183,8 @@ static const struct field lock_list[] = {
         [13] = FIELD(lock.is_unclaimed),
         [14] = FIELD(lock.confirmed_index),
         [15] = FIELD(lock.since_index),
+        [16] = FIELD_STR(marked_handles),
+        [17] = FIELD(lock.released_after),
 };
 #undef STRUCT
 

@@ -75,7 +75,7 @@ struct saved_pages {
 struct saved_lock {
 	struct held_lock lock;
 	uint64_t handle; /* the handle of lock.file, saved in place of that pointer */
-	struct fs_str ranges;
+	struct fs_str ranges, marked_handles;
 	bool has_ranges; /* always set; without it, release 1.3.0 would ignore `ranges` */
 	bool is_broken; /* release 1.3.0 sets this instead of lock.lost after `raftctl lock break` */
 };

@@ -100,6 +100,7 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 	DL_FOREACH (i->locks, l)
 		put_record(out, RECORD_LOCK,
 		           &(struct saved_lock){*l, l->file->handle, fs_str_of_buf(&l->ranges),
+		                                fs_str_of_buf(&l->marked_handles),
 		                                .has_ranges = true});
 	for (const struct optimistic_lock *o = i->optimistic_locks; o != NULL; o = o->next)
 		put_record(out, RECORD_OPTIMISTIC_LOCK,
@@ -246,10 +247,13 @@ static bool load_lock(struct loader *l, const struct saved_lock *s)
 	struct file *f = file_find(l->mount, s->handle);
 	struct held_lock *lock;
 
-	if (f == NULL || l->inode == NULL || f->inode != l->inode)
+	if (f == NULL || l->inode == NULL || f->inode != l->inode ||
+	    s->marked_handles.len % sizeof(f->handle) != 0)
 		return false;
 	lock = held_lock_find_or_add(f, s->lock.owner, s->lock.bytes);
 	buf_put(&lock->ranges, s->ranges.p, s->ranges.len);
+	buf_put(&lock->marked_handles, s->marked_handles.p, s->marked_handles.len);
+	lock->released_after = s->lock.released_after;
 	if ((s->lock.lost || s->is_broken) && !lock->lost)
 		held_lock_restore_loss(l->mount, lock);
 	lock->is_unclaimed = s->lock.is_unclaimed;

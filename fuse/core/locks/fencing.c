@@ -122,23 +122,67 @@ static void drop_marks_of_closed_files(const struct mount *m, struct held_lock *
 	l->marked_handles.len = n * sizeof(*handles);
 }
 
+static void mark_if_covered(const struct mount *m, struct held_lock *l, const struct file *f)
+{
+	if (f == l->file || is_marked(l, f) || !fencing_covers_file(m, l, f))
+		return;
+	drop_marks_of_closed_files(m, l);
+	buf_put(&l->marked_handles, &f->handle, sizeof(f->handle));
+}
+
+/* The processes that have opened or mapped a file, and their ancestors. */
+struct family {
+	pid_t processes[2 * ANCESTORS_MAX];
+	unsigned n;
+};
+
+static void add_ancestors(const struct mount *m, pid_t tid, struct family *all)
+{
+	pid_t process, parent;
+
+	for (unsigned n = 0;
+	     n < ANCESTORS_MAX && m->shell->processes->get_ids(m, tid, &process, &parent); n++) {
+		all->processes[all->n++] = process;
+		tid = find_origin(m, process, parent);
+	}
+}
+
+/* A thread that has exited may have left its lock to anybody. */
+static bool may_belong_to(const struct mount *m, const struct family *all, pid_t tid)
+{
+	pid_t process, parent;
+
+	if (!m->shell->processes->get_ids(m, tid, &process, &parent))
+		return true;
+	for (unsigned k = 0; k < all->n; k++)
+		if (all->processes[k] == process)
+			return true;
+	return false;
+}
+
+/* A host can have many locks, and the whole question takes many reads in /proc. */
 void fencing_mark_file(const struct mount *m, const struct file *f)
 {
+	struct family all = {};
+
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
 		for (struct held_lock *l = i->locks; l != NULL; l = l->next) {
-			if (f == l->file || is_marked(l, f) || !fencing_covers_file(m, l, f))
-				continue;
-			drop_marks_of_closed_files(m, l);
-			buf_put(&l->marked_handles, &f->handle, sizeof(f->handle));
+			if (all.n == 0) {
+				add_ancestors(m, f->pid, &all);
+				add_ancestors(m, f->mapper != f->pid ? f->mapper : 0, &all);
+			}
+			if (may_belong_to(m, &all, l->pid) ||
+			    (l->file->pid != l->pid && may_belong_to(m, &all, l->file->pid)))
+				mark_if_covered(m, l, f);
 		}
 	}
 }
 
-void fencing_mark_mapped_files(const struct mount *m, const struct inode *i)
+void fencing_mark_mapped_files(const struct mount *m, struct held_lock *l, const struct inode *i)
 {
 	for (const struct file *f = i->files; f != NULL; f = f->next)
 		if ((f->flags & O_ACCMODE) == O_RDWR)
-			fencing_mark_file(m, f);
+			mark_if_covered(m, l, f);
 }
 
 /* ---- fenced requests ---- */

@@ -29,8 +29,8 @@ bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const
 /* Remember the locks whose holders have `f`. Its truncation and its changed pages then stay fenced if the program exits,
  * or loses its parent, before they are applied. */
 void fencing_mark_file(const struct mount *m, const struct file *f);
-/* The same for each file through which `i` may be mapped for writing. */
-void fencing_mark_mapped_files(const struct mount *m, const struct inode *i);
+/* The same only for `l`, and for each file through which `i` may be mapped for writing. */
+void fencing_mark_mapped_files(const struct mount *m, struct held_lock *l, const struct inode *i);
 
 /* Append the fence for a change that is sent now. */
 void fencing_put_fence(const struct mount *m, struct buf *fence);

@@ -233,7 +233,7 @@ void held_lock_lose(struct mount *m, struct held_lock *l)
 	held_lock_restore_loss(m, l);
 	for (const struct pages *mapped = m->pages.all; mapped != NULL; mapped = mapped->next)
 		if (mapped->is_writable)
-			fencing_mark_mapped_files(m, mapped->inode);
+			fencing_mark_mapped_files(m, l, mapped->inode);
 	if (p != NULL && p->version != 0) {
 		p->must_remove = true;
 		mount_set_timer(m, MOUNT_TIMER_PAGES, 0);

@@ -228,6 +228,8 @@ void truncation_show(struct mount *m, struct fs_attr *attr)
 	if (t->shown_ns == 0)
 		t->shown_ns = (int64_t)m->shell->date_ns(m);
 	attr->mtime_ns = t->shown_ns;
+	if (attr->ctime_ns < t->shown_ns)
+		attr->ctime_ns = t->shown_ns;
 }
 
 bool truncation_answers_capability(const struct inode *i, pid_t tid)

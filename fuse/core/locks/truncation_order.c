@@ -129,7 +129,13 @@ bool truncation_order_holds_back(const struct request *r, struct file **send_now
 
 bool truncation_order_shares_failure(const struct request *r, const struct file *f)
 {
-	return r->inode == f->inode && comes_from_opener(r, f) && r->args.op.kind != FS_OP_UNLOCK;
+	const struct fs_op *op = &r->args.op;
+	/* Such a write may have got its offset from lseek(2) to the end. */
+	const bool may_rely_on_size = f->truncation.shown_ns != 0 && op->kind == FS_OP_WRITE &&
+	                              (op->flags & FS_F_APPEND) == 0;
+
+	return r->inode == f->inode && op->kind != FS_OP_UNLOCK &&
+	       (comes_from_opener(r, f) || may_rely_on_size);
 }
 
 bool truncation_order_note_close(const struct mount *m, struct file *f, pid_t tid)

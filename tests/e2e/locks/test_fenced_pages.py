@@ -8,6 +8,7 @@ import signal
 from itertools import product
 
 from callers import all_wait
+from handovers import hand_over
 from harness import check, equal, limit, wait_for
 from lock_holders import Holder, continue_in_child
 from mappings import MAPPABLE, SIZE, load, map_shared, map_without_reading, msync, send_page, store, unmap
@@ -248,6 +249,7 @@ def test_a_holder_that_ends_in_a_cut_leaves_no_pages_to_the_next_holder(env):
             if app.way == "kill-in-unlock":
                 app.signal(signal.SIGKILL)
             app.exit_code(name, 15)
+        hand_over(site.here)
         for name, app in apps.items():
             with Holder(site.there / name, app.kind):
                 (site.there / f"{name}.map").write_text("new".ljust(SIZE))

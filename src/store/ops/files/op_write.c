@@ -69,7 +69,7 @@ static int truncate_deferred(struct store *s, const struct fs_op *op, struct fs_
 	struct store_inode n;
 	int rc = store_inode_load_regular(s, op->ino, &n);
 	struct emptying emptying;
-	int64_t mtime_ns;
+	int64_t mtime_ns, ctime_ns;
 
 	if (rc != 0)
 		return rc;
@@ -81,11 +81,14 @@ static int truncate_deferred(struct store *s, const struct fs_op *op, struct fs_
 	if (n.attr.version <= op->version)
 		drop_privileges(s, op, &n);
 	mtime_ns = n.attr.mtime_ns;
+	ctime_ns = n.attr.ctime_ns;
 	store_inode_touch(s, &n, true);
 	if ((op->attr.valid & FS_SET_MTIME) != 0 || mtime_ns != op->attr.mtime_ns)
 		n.attr.mtime_ns = mtime_ns;
 	else if (op->emptying.mtime_ns != 0)
 		n.attr.mtime_ns = op->emptying.mtime_ns;
+	if (op->emptying.mtime_ns > ctime_ns)
+		n.attr.ctime_ns = op->emptying.mtime_ns;
 	store_end_change(s, &n, true);
 	return store_result_attr(res, &n);
 }
