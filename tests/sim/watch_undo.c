@@ -403,8 +403,7 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 	    (is_untouched && is_of_hidden_part(t, path) && EXCUSED(UNDO_OF_SPLIT_COMMAND)))
 		return true;
 	if (!t->has_warned)
-		return got == NULL && has_removed_unseen_file(t, path) &&
-		       EXCUSED(UNDO_MISSES_UNSEEN_FILE);
+		return false;
 	return (t->from == 0 || (got == NULL && has_removed_unseen_file(t, path)) ||
 	        is_undone_to_first_point(t, path, got) ||
 	        (is_untouched && (has_left_no_trace(t, path) || is_in_new_directory(t, path)))) &&

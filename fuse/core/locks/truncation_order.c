@@ -161,22 +161,23 @@ static bool is_thread_of_opener(const struct mount *m, pid_t tid, const struct f
 
 static enum urgency urgency_for(const struct request *r, const struct file *f)
 {
+	if (is_thread_of_opener(r->mount, r->caller, f))
+		return WHEN_IDLE;
 	if (r->caller > 0 && file_has_lookalike_in(r->mount, f, r->caller) == PROCESS_YES)
-		return is_thread_of_opener(r->mount, r->caller, f) ? WHEN_IDLE : AT_ONCE;
+		return AT_ONCE;
 	return reads_contents_of(r, f) ? AT_DEADLINE : WHEN_IDLE;
 }
 
+/* Hundreds of requests can wait, and /proc is slow. A reader of another program is the only one that can wait long. */
 static enum urgency find_urgency(const struct mount *m, const struct file *f)
 {
-	enum urgency highest = AT_DEADLINE;
+	enum urgency urgency = AT_DEADLINE;
 
-	for (const struct request *r = m->truncations.waiters; r != NULL; r = r->wait_next) {
-		const enum urgency urgency = must_follow(r, f) ? urgency_for(r, f) : AT_DEADLINE;
-
-		if (urgency > highest)
-			highest = urgency;
-	}
-	return highest;
+	for (const struct request *r = m->truncations.waiters; r != NULL && urgency == AT_DEADLINE;
+	     r = r->wait_next)
+		if (must_follow(r, f))
+			urgency = urgency_for(r, f);
+	return urgency;
 }
 
 static bool is_opener_idle(const struct mount *m, struct file *f)
@@ -190,15 +191,16 @@ static bool is_due(const struct mount *m, struct file *f, uint64_t now_ms)
 	struct truncation *t = &f->truncation;
 	enum urgency urgency;
 
-	if (f->inode->truncation != NULL || has_writer(f->inode))
+	if (now_ms < t->opened_ms + FIRST_CHECK_MS || now_ms < t->idle_ms + CHECK_EVERY_MS ||
+	    f->inode->truncation != NULL || has_writer(f->inode))
 		return false;
 	urgency = find_urgency(m, f);
-	if (now_ms < t->deadline_ms && !(urgency == WHEN_IDLE && is_opener_idle(m, f))) {
+	if (urgency == AT_DEADLINE && now_ms < t->deadline_ms) {
 		t->n_idle = 0;
-	} else if (t->n_idle == 0 || now_ms - t->idle_ms >= CHECK_EVERY_MS) {
-		t->n_idle++;
-		t->idle_ms = now_ms;
+		return false;
 	}
+	t->idle_ms = now_ms;
+	t->n_idle = now_ms >= t->deadline_ms || is_opener_idle(m, f) ? t->n_idle + 1 : 0;
 	return urgency == AT_ONCE || t->n_idle >= IDLE_CHECKS;
 }
 

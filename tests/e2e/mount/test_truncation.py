@@ -77,11 +77,12 @@ def test_fstat_of_an_emptied_file_shows_the_time_that_it_has_after_close(shared)
         (a / "f").write_text("old\n")
         os.utime(a / "f", (1000, 1000))
         with opened(a / "f", TRUNCATE) as fd:
-            shown = os.fstat(fd).st_mtime_ns
+            shown = os.fstat(fd)
             if waits_for_commit:
                 wait_for(lambda: os.stat(b / "f").st_size == 0, 10, "the truncation to be committed")
-        check(shown > 1000e9, "fstat shows the old time")
-        equal([os.stat(place / "f").st_mtime_ns for place in (a, b)], [shown, shown], "the time after close")
+        check(shown.st_mtime > 1000, "fstat shows the old time")
+        after = {(st.st_mtime_ns, st.st_ctime_ns) for st in map(os.stat, (a / "f", b / "f"))}
+        equal(after, {(shown.st_mtime_ns, shown.st_ctime_ns)}, "the times after close")
 
 
 def check_one_change(mount, directory, script):
