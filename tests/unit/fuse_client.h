@@ -1,5 +1,5 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
- * All are empty, except client_set_uid(), client_set_source(),
+ * All are empty, except client_set_uid(), client_set_source(), client_answer_cached(),
  * client_protocol_version(), client_get_opts() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
@@ -82,12 +82,14 @@ void client_put_event(struct buf *b, const struct wire_event *e)
 	(void)e;
 }
 
-bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res)
+static bool has_cached_attributes; /* of an empty file */
+
+bool client_answer_cached(struct client *, const struct fs_op *op, struct fs_result *res)
 {
-	(void)c;
-	(void)op;
-	(void)res;
-	return false;
+	if (!has_cached_attributes || op->kind != FS_OP_GETATTR)
+		return false;
+	*res = (struct fs_result){.has_attr = true, .attr.ino = op->ino};
+	return true;
 }
 
 bool client_alters_nothing(struct client *c, const struct fs_op *op)

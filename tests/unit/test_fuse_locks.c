@@ -264,7 +264,7 @@ static void setup(void)
 	n_sent = n_calls = 0;
 	context.pid = PID;
 	descriptor_answer = PROCESS_UNKNOWN;
-	threads_are_idle = true;
+	threads_are_idle = has_cached_attributes = true;
 }
 
 static void teardown(void)
@@ -755,6 +755,7 @@ START_TEST(test_the_cluster_grants_a_shared_lock_if_the_outage_ends_during_the_r
 {
 	struct call *c;
 
+	has_cached_attributes = false;
 	m.stale = true;
 	c = start_range(open_file(), ALICE, F_RDLCK, false);
 	m.stale = false;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "../open_files/handle.h"
+#include "../open_files/sized_reads.h"
 #include "../state/lost_inodes.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/model/object.h"
@@ -73,12 +74,13 @@ static void add_object(struct kernel_cache *c, uint64_t object, uint64_t until_m
 	HASH_ADD(hh, c->objects, object, sizeof(o->object), o);
 }
 
-bool kernel_cache_may_have_attributes(const struct mount *m, uint64_t ino)
+void kernel_cache_note_open(struct mount *m, const struct fs_attr *attr)
 {
-	const struct timed_object *o =
-	        find_object(&m->kernel_cache, object_of_inode(view_cluster_ino(&m->view, ino)));
+	const struct timed_object *o = find_object(
+	        &m->kernel_cache, object_of_inode(view_cluster_ino(&m->view, attr->ino)));
 
-	return o != NULL && o->until_ms > kernel_now_ms(m);
+	if (o != NULL && o->until_ms > kernel_now_ms(m) && !sized_reads_note_cached(m, attr))
+		(void)m->shell->kernel.expire_attributes(m, attr->ino);
 }
 
 /* ---- replies that the calling thread may not have processed yet ---- */
@@ -283,7 +285,7 @@ static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 	if (o->acl || (S_ISREG(attr->mode) && ops_lacks_level(attr, ACCESS_WRITE) &&
 	               o->check_permission && !o->ro))
 		return false;
-	return !has_varying_size(m, attr->ino);
+	return !has_varying_size(m, attr->ino) && sized_reads_note_cached(m, attr);
 }
 
 /* Whether `r` is a LOOKUP or GETATTR of the kernel that the mount has just answered from its own cache. A SETATTR does

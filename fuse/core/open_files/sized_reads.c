@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include "past_inodes.h"
-#include "../caches/kernel_cache.h"
 #include "../../../src/base/mem.h"
 
 #define VERSIONS_MAX 8u    /* of one inode */
@@ -72,20 +71,20 @@ void sized_reads_note(struct mount *m, struct inode *i, const struct fs_result *
 	i->sized_versions->locks_seq = m->locks_seq;
 }
 
-void sized_reads_note_open(struct mount *m, struct file *f, const struct fs_attr *attr)
+bool sized_reads_note_cached(struct mount *m, const struct fs_attr *attr)
 {
 	const struct fs_op op = {
 	        .kind = FS_OP_READ, .ino = attr->ino, .range = {.size = SIZED_READ_BYTES_MAX}};
+	struct inode *i = inode_find(&m->inodes, attr->ino);
 	struct fs_result res;
 
-	if (!may_get_sized_read(f) || !sized_reads_are_expected(m, f->inode) ||
-	    !kernel_cache_may_have_attributes(m, attr->ino))
-		return;
-	if (client_answer_cached(m->client, &op, &res) && res.err == 0 &&
-	    res.attr.version == attr->version)
-		sized_reads_note(m, f->inode, &res);
-	else
-		(void)m->shell->kernel.expire_attributes(m, attr->ino);
+	if (!sized_reads_are_expected(m, i))
+		return true;
+	if (!client_answer_cached(m->client, &op, &res) || res.err != 0 ||
+	    res.attr.version != attr->version)
+		return false;
+	sized_reads_note(m, i, &res);
+	return true;
 }
 
 const struct sized_version *sized_reads_find(const struct mount *m, const struct file *f,

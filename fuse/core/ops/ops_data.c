@@ -9,6 +9,7 @@
 #include <utlist.h>
 #include "../open_files/commands.h"
 #include "../caches/entries.h"
+#include "../caches/kernel_cache.h"
 #include "../requests/acknowledged.h"
 #include "../requests/failures.h"
 #include "../open_files/handle.h"
@@ -59,7 +60,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 		commands_note_open(m, f);
 	writing_note_open(m, f);
 	entries_note_open(m, f->pid, attr->ino);
-	sized_reads_note_open(m, f, attr);
+	kernel_cache_note_open(m, attr);
 	file_fill_reply(m, f, NULL, &reply);
 	if (send_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
 		file_release(m, f);
