@@ -2,7 +2,6 @@
 #include "reading.h"
 
 #include <string.h>
-#include "sized_reads.h"
 #include "../../../src/base/log.h"
 
 /* A file of up to this size is always fetched whole. That costs less than asking /proc whether the

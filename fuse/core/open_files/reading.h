@@ -29,6 +29,16 @@ struct reading {
 	bool is_outdated;
 };
 
+/* The contents that belong to a size that the kernel has got. */
+struct sized_version {
+	uint64_t version;
+	/* When the kernel last got its size: the time, and the values of mount.last_handle and mount.locks_seq. */
+	uint64_t at_ms, last_handle, locks_seq;
+	struct sized_version *next; /* an older one */
+	size_t size;
+	[[gnu::counted_by(size)]] uint8_t bytes[];
+};
+
 /* The arguments of one read(2). */
 struct read_call {
 	struct mount *mount;

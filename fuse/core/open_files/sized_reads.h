@@ -10,15 +10,6 @@
 
 #define SIZED_READ_BYTES_MAX 65536u
 
-struct sized_version {
-	uint64_t version;
-	/* When the kernel last got its size: the time, and the values of mount.last_handle and mount.locks_seq. */
-	uint64_t at_ms, last_handle, locks_seq;
-	struct sized_version *next; /* an older one */
-	size_t size;
-	[[gnu::counted_by(size)]] uint8_t bytes[];
-};
-
 /* Whether a GETATTR of `i` should fetch the contents too, and pass them to sized_reads_note(). `i` may be NULL. */
 bool sized_reads_are_expected(const struct mount *m, const struct inode *i);
 /* The kernel is about to get the size in `res`, which is the result of a READ at offset 0. */

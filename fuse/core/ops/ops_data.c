@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/uio.h>
 #include <utlist.h>
 #include "../open_files/commands.h"
 #include "../caches/entries.h"
@@ -322,7 +321,9 @@ static void write_done(struct request *r, const struct fs_result *res)
 	(void)send_reply_write(request_take(r), r->args.size);
 }
 
-#define WRITE_NOAPPEND 0x20u /* RWF_NOAPPEND, which Debian 12's headers lack */
+/* RWF_APPEND and RWF_NOAPPEND of pwritev2(2). Debian 12's headers lack the second. */
+#define WRITE_APPEND   0x10u
+#define WRITE_NOAPPEND 0x20u
 
 static bool has_write_flag(fuse_req_t req, const struct file *f, const struct fuse_file_info *fi,
                            unsigned flag)
@@ -355,7 +356,7 @@ static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t 
 	/* Most small files get one write, just after they were created or truncated. */
 	if (offset == 0 && (f->flags & (O_TRUNC | O_EXCL)) != 0)
 		return false;
-	if (has_write_flag(req, f, fi, RWF_APPEND)) {
+	if (has_write_flag(req, f, fi, WRITE_APPEND)) {
 		f->extends = EXTENDS_BY_APPENDING;
 		return true;
 	}

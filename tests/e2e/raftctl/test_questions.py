@@ -38,7 +38,7 @@ NEED_CONFIRMATION = (
 )
 # The other commands with --yes need a special cluster.
 OTHER_TESTS = {
-    "init": "test_backup_day.py", "join": "test_notices.py", "leave": "test_notices.py",
+    "init": "test_backup_day.py", "join": "test_notices.py", "leave": "test_notices.py", "lock": "test_versions.py",
     "merge": "test_merge.py", "rollout": "test_deploy_wait.py", "split": "test_open_split.py", "switchover": "test_switchover.py",
     "sync": "test_sync_directory.py",
 }
