@@ -113,7 +113,7 @@ bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const
 
 static void drop_marks_of_closed_files(const struct mount *m, struct held_lock *l)
 {
-	uint64_t *handles = (uint64_t *)(void *)l->marked_handles.data;
+	uint64_t *handles = (uint64_t *)l->marked_handles.data;
 	size_t n = 0;
 
 	for (size_t k = 0; k < l->marked_handles.len / sizeof(*handles); k++)
