@@ -483,12 +483,11 @@ void pages_remove_for_lock(struct mount *m, struct pages *p)
 	wake_up(m);
 }
 
-void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_attr *attr,
-                           bool needs_exact_size)
+void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_attr *attr)
 {
 	struct pages *p = i->pages;
 
-	if (needs_exact_size && attr->size < i->kernel_size) {
+	if (attr->size < i->kernel_size) {
 		p = find_or_add(m, i);
 		p->is_too_large = p->must_remove = true;
 		check_soon(m, p);

@@ -64,8 +64,7 @@ void pages_note_written(const struct mount *m, struct inode *i, const struct fs_
 void pages_remove_for_lock(struct mount *m, struct pages *p);
 /* Do that if the pages are older than `attr`, and let the kernel learn that the file has shrunk. If it has
  * grown, call pages_tell_size() after the wait. */
-void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_attr *attr,
-                           bool needs_exact_size);
+void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_attr *attr);
 /* After a handover: record the pages that the kernel got from the previous raftfs process. Call this
  * before pages_start(). */
 void pages_restore(struct mount *m, struct inode *i, const struct pages *saved);

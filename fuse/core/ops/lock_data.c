@@ -140,7 +140,7 @@ static void attributes_done(struct request *r, const struct fs_result *res)
 		update_next_file(r, r->args.offset, r->args.tries, res->err);
 		return;
 	}
-	pages_update_for_lock(r->mount, i, &res->attr, is_open_for_appending(i));
+	pages_update_for_lock(r->mount, i, &res->attr);
 	next.op = (struct fs_op){.kind = FS_OP_NONE};
 	next.done = update_done;
 	next.awaits_pages = r->mount->pages.n_awaited > 0;
