@@ -74,12 +74,12 @@ static void add_object(struct kernel_cache *c, uint64_t object, uint64_t until_m
 	HASH_ADD(hh, c->objects, object, sizeof(o->object), o);
 }
 
-void kernel_cache_note_open(struct mount *m, const struct fs_attr *attr)
+void kernel_cache_note_open(struct mount *m, const struct file *f, const struct fs_attr *attr)
 {
 	const struct timed_object *o = find_object(
 	        &m->kernel_cache, object_of_inode(view_cluster_ino(&m->view, attr->ino)));
 
-	if (o != NULL && o->until_ms > kernel_now_ms(m) && !sized_reads_note_cached(m, attr))
+	if (o != NULL && o->until_ms > kernel_now_ms(m) && !sized_reads_note_open(m, f, attr))
 		(void)m->shell->kernel.expire_attributes(m, attr->ino);
 }
 
@@ -285,7 +285,9 @@ static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 	if (o->acl || (S_ISREG(attr->mode) && ops_lacks_level(attr, ACCESS_WRITE) &&
 	               o->check_permission && !o->ro))
 		return false;
-	return !has_varying_size(m, attr->ino) && sized_reads_note_cached(m, attr);
+	/* The mount must see the fstat(2) before a sized read. */
+	return !has_varying_size(m, attr->ino) &&
+	       !sized_reads_are_expected(m, inode_find(&m->inodes, attr->ino));
 }
 
 /* Whether `r` is a LOOKUP or GETATTR of the kernel that the mount has just answered from its own cache. A SETATTR does

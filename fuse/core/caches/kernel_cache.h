@@ -34,8 +34,8 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
  * the kernel has started that reply's cache timeout. */
 void kernel_cache_note_request(struct mount *m, pid_t tid);
 
-/* Call this before the reply to an open(2) that has found `attr`. See sized_reads.h. */
-void kernel_cache_note_open(struct mount *m, const struct fs_attr *attr);
+/* Call this before the reply to the open(2) of `f`, which has found `attr`. See sized_reads.h. */
+void kernel_cache_note_open(struct mount *m, const struct file *f, const struct fs_attr *attr);
 
 /* Call this when this mount has renamed a directory. For a short time afterwards, the mount lets the kernel cache no
  * names. */

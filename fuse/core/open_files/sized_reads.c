@@ -12,7 +12,7 @@
 
 static bool may_get_sized_read(const struct file *f)
 {
-	return (f->flags & O_ACCMODE) == O_RDONLY && !f->was_read;
+	return (f->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY && !f->was_read;
 }
 
 /* A reader under a lock meets no writer. */
@@ -71,19 +71,18 @@ void sized_reads_note(struct mount *m, struct inode *i, const struct fs_result *
 	i->sized_versions->locks_seq = m->locks_seq;
 }
 
-bool sized_reads_note_cached(struct mount *m, const struct fs_attr *attr)
+bool sized_reads_note_open(struct mount *m, const struct file *f, const struct fs_attr *attr)
 {
 	const struct fs_op op = {
 	        .kind = FS_OP_READ, .ino = attr->ino, .range = {.size = SIZED_READ_BYTES_MAX}};
-	struct inode *i = inode_find(&m->inodes, attr->ino);
 	struct fs_result res;
 
-	if (!sized_reads_are_expected(m, i))
+	if (!may_get_sized_read(f) || !sized_reads_are_expected(m, f->inode))
 		return true;
 	if (!client_answer_cached(m->client, &op, &res) || res.err != 0 ||
 	    res.attr.version != attr->version)
 		return false;
-	sized_reads_note(m, i, &res);
+	sized_reads_note(m, f->inode, &res);
 	return true;
 }
 

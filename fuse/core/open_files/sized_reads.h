@@ -14,9 +14,9 @@
 bool sized_reads_are_expected(const struct mount *m, const struct inode *i);
 /* The kernel is about to get the size in `res`, which is the result of a READ at offset 0. */
 void sized_reads_note(struct mount *m, struct inode *i, const struct fs_result *res);
-/* The kernel may answer an fstat(2) from `attr` without asking. Returns false if it must not, because the mount's cache
- * lacks the contents. */
-bool sized_reads_note_cached(struct mount *m, const struct fs_attr *attr);
+/* `f` is being opened, and the kernel may answer its fstat(2) from `attr` without asking. Returns false if it must not,
+ * because the mount's cache lacks the contents. */
+bool sized_reads_note_open(struct mount *m, const struct file *f, const struct fs_attr *attr);
 
 /* Returns the version with `size` bytes that the opener of `f` may just have been told of, or NULL. */
 const struct sized_version *sized_reads_find(const struct mount *m, const struct file *f,

@@ -187,6 +187,8 @@ class Run:
                 if call != "pread":
                     os.lseek(file.fd, offset + len(got), os.SEEK_SET)
         elif call in WRITES and isinstance(wanted, int) and wanted > 0:
+            if call == "copy_file_range" and os.path.sameopenfile(*arguments[:2]):
+                file.on_resize()  # a copy within a file is no overwrite
             file.on_write(offset, wanted)
         elif call in ("ftruncate", "fallocate") and not wanted:
             file.on_resize()
