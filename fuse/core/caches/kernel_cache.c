@@ -285,9 +285,8 @@ static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 	if (o->acl || (S_ISREG(attr->mode) && ops_lacks_level(attr, ACCESS_WRITE) &&
 	               o->check_permission && !o->ro))
 		return false;
-	/* The mount must see the fstat(2) before a sized read. */
 	return !has_varying_size(m, attr->ino) &&
-	       !sized_reads_are_expected(m, inode_find(&m->inodes, attr->ino));
+	       !sized_reads_await_fstat(m, inode_find(&m->inodes, attr->ino));
 }
 
 /* Whether `r` is a LOOKUP or GETATTR of the kernel that the mount has just answered from its own cache. A SETATTR does

@@ -60,6 +60,7 @@ struct file {
 	struct truncation truncation;
 	struct reading reading;
 	bool was_read; /* by read(2) or one of its relatives */
+	uint64_t opened_ms; /* 0: it was created, or opened before a handover */
 	struct read_ahead read_ahead;
 	struct copying copying;
 	struct file_command command;

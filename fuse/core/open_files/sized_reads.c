@@ -28,6 +28,16 @@ bool sized_reads_are_expected(const struct mount *m, const struct inode *i)
 	return false;
 }
 
+bool sized_reads_await_fstat(const struct mount *m, const struct inode *i)
+{
+	if (!sized_reads_are_expected(m, i))
+		return false;
+	for (const struct file *f = i->files; f != NULL; f = f->next)
+		if (may_get_sized_read(f) && mount_now_ms(m) - f->opened_ms <= VALID_MS)
+			return true;
+	return false;
+}
+
 static void keep_only(struct mount *m, struct inode *i, unsigned n)
 {
 	struct sized_version **at = &i->sized_versions, *v;

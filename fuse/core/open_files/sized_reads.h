@@ -12,6 +12,8 @@
 
 /* Whether a GETATTR of `i` should fetch the contents too, and pass them to sized_reads_note(). `i` may be NULL. */
 bool sized_reads_are_expected(const struct mount *m, const struct inode *i);
+/* Whether a reader has just opened `i`, so that the kernel must not cache new attributes and hide its fstat(2). */
+bool sized_reads_await_fstat(const struct mount *m, const struct inode *i);
 /* The kernel is about to get the size in `res`, which is the result of a READ at offset 0. */
 void sized_reads_note(struct mount *m, struct inode *i, const struct fs_result *res);
 /* `f` is being opened, and the kernel may answer its fstat(2) from `attr` without asking. Returns false if it must not,

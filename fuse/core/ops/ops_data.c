@@ -59,6 +59,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 		commands_note_open(m, f);
 	writing_note_open(m, f);
 	entries_note_open(m, f->pid, attr->ino);
+	f->opened_ms = mount_now_ms(m);
 	kernel_cache_note_open(m, f, attr);
 	file_fill_reply(m, f, NULL, &reply);
 	if (send_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
