@@ -487,7 +487,7 @@ void pages_update_for_lock(struct mount *m, struct inode *i, const struct fs_att
 {
 	struct pages *p = i->pages;
 
-	if (attr->size < i->kernel_size) {
+	if (attr->size < i->kernel_size && m->shell->kernel.remove_pages != NULL) {
 		p = find_or_add(m, i);
 		p->is_too_large = p->must_remove = true;
 		check_soon(m, p);
