@@ -26,7 +26,7 @@ struct truncation {
 	/* While it is pending; see truncation_order.h: */
 	uint64_t opened_ms;   /* 0: before a handover */
 	uint64_t deadline_ms; /* 0: not set yet */
-	unsigned n_idle;      /* so many checks in a row have found that no write is to be expected */
+	unsigned n_idle;      /* how many checks in a row have found no write coming */
 	uint64_t idle_ms;     /* when the last of them was */
 	uint64_t cpu_ns;      /* for mount_processes.has_handled_reply() */
 	bool is_due;

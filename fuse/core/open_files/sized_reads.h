@@ -20,7 +20,7 @@ void sized_reads_note(struct mount *m, struct inode *i, const struct fs_result *
  * because the mount's cache lacks the contents. */
 bool sized_reads_note_open(struct mount *m, const struct file *f, const struct fs_attr *attr);
 
-/* Returns the version with `size` bytes that the opener of `f` may just have been told of, or NULL. */
+/* Returns the version with `size` bytes, if the kernel has got that size recently while `f` was open; or NULL. */
 const struct sized_version *sized_reads_find(const struct mount *m, const struct file *f,
                                              uint64_t size);
 /* Call this when the inode has no open file any more. */
