@@ -64,7 +64,7 @@ static enum order find_order(const struct request *r)
 	return send_now == f ? SENDS_TRUNCATION : WAITS;
 }
 
-/* ---- who waits ---- */
+/* ---- which requests wait ---- */
 
 static const struct {
 	enum fs_op_kind kind;

@@ -37,7 +37,7 @@ void truncation_begin_created(struct file *f, const struct fs_attr *attr)
 void truncation_begin(struct mount *m, struct file *f, const struct fs_attr *attr)
 {
 	truncation_begin_created(f, attr);
-	f->truncation.opened_ms = mount_now_ms(m);
+	f->opened_ms = mount_now_ms(m);
 	set_state(m, f, TRUNCATION_PENDING);
 }
 
@@ -72,9 +72,11 @@ static bool is_own_change(const struct request *r)
 static bool is_overwrite(const struct request *r)
 {
 	const struct fs_op *op = &r->args.op;
+	const struct file *f = r->args.file;
 
-	if (!is_own_change(r) || (r->args.file->truncation.state == TRUNCATION_NONE &&
-	                          !r->args.file->truncation.may_overwrite))
+	if (!is_own_change(r) || (f->flags & O_APPEND) != 0)
+		return false;
+	if (f->truncation.state == TRUNCATION_NONE && !f->truncation.may_overwrite)
 		return false;
 	if (op->kind == FS_OP_WRITE)
 		return op->write.offset == 0 && (op->flags & FS_F_APPEND) == 0;

@@ -29,7 +29,7 @@ void truncation_order_watch(struct mount *m)
 	}
 }
 
-/* ---- who waits ---- */
+/* ---- which requests wait ---- */
 
 /* Whether a program's change of the contents has arrived, and has not ended. */
 static bool has_writer(const struct inode *i)
@@ -92,7 +92,7 @@ static bool must_follow(const struct request *r, const struct file *f)
 		return true;
 	if (!r->is_change && reads_contents_of(r, f))
 		return t->size > 0;
-	if (t->opened_ms > r->began_ms)
+	if (f->opened_ms > r->began_ms)
 		return false;
 	if (ends_lock(r))
 		return true;
@@ -191,7 +191,7 @@ static bool is_due(const struct mount *m, struct file *f, uint64_t now_ms)
 	struct truncation *t = &f->truncation;
 	enum urgency urgency;
 
-	if (now_ms < t->opened_ms + FIRST_CHECK_MS || now_ms < t->idle_ms + CHECK_EVERY_MS ||
+	if (now_ms < f->opened_ms + FIRST_CHECK_MS || now_ms < t->idle_ms + CHECK_EVERY_MS ||
 	    f->inode->truncation != NULL || has_writer(f->inode))
 		return false;
 	urgency = find_urgency(m, f);

@@ -24,7 +24,6 @@ struct truncation {
 	bool lock_is_lost;      /* its opener has lost a lock, and has released that since */
 	bool capability_asked;  /* see truncation_answers_capability() */
 	/* While it is pending; see truncation_order.h: */
-	uint64_t opened_ms;   /* 0: before a handover */
 	uint64_t deadline_ms; /* 0: not set yet */
 	unsigned n_idle;      /* how many checks in a row have found no write coming */
 	uint64_t idle_ms;     /* when the last of them was */

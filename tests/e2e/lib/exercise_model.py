@@ -20,6 +20,7 @@ class OpenFile:
         """`overwrites` is a Counter of the first writes of exception 2 by inode, which all descriptions of a sequence share."""
         self.fd, self.inode = fd, os.fstat(fd).st_ino
         self.is_read_only = flags & (os.O_ACCMODE | os.O_PATH) == os.O_RDONLY
+        self.is_direct = bool(flags & os.O_DIRECT)
         self.last_read = None  # (start, end)
         self.versions = []  # the contents that the mount may have kept; before the first read, those whose size the reader may know
         self.is_outdated = False  # the reader has met other contents, so it gets its version up to the end

@@ -19,6 +19,7 @@ from harness import KERNEL, Mount, equal
 HIDDEN_MOUNT = 2  # this raftfs has its own PID namespace, so it finds no caller in /proc
 CONSTANTS = vars(os) | vars(mmap) | vars(file_calls) | {"RENAME_NOREPLACE": 1, "RENAME_EXCHANGE": 2}
 READS = ("read", "readv", "pread")
+SPLICES = ("sendfile_from", "splice_from")  # with O_DIRECT, the kernel makes these a read(2)
 WRITES = ("write", "writev", "pwrite", "pwritev2_append", "splice_to", "sendfile", "copy_file_range")
 
 
@@ -177,14 +178,15 @@ class Run:
         if call == "pause":
             return got, None
 
-        offset = arguments[-1] if call in ("pread", "pwrite") else file and file_calls.outcome(file.position)
+        offset = arguments[-1] if call in ("pread", "pwrite", "splice_from") else file and file_calls.outcome(file.position)
         if call == "pwritev2_append":
             offset = file.size()
         wanted = make_call(call, *arguments)
-        if call in READS and isinstance(got, bytes) and isinstance(wanted, bytes):
+        is_read = call in READS or (call in SPLICES and file.is_direct)
+        if is_read and isinstance(got, bytes) and isinstance(wanted, bytes):
             if file.accept_read(step.caller, offset, arguments[1], got, call == "pread" and step.mount != HIDDEN_MOUNT):
                 wanted = got
-                if call != "pread":
+                if call not in ("pread", "splice_from"):
                     os.lseek(file.fd, offset + len(got), os.SEEK_SET)
         elif call in WRITES and isinstance(wanted, int) and wanted > 0:
             if call == "copy_file_range" and os.path.sameopenfile(*arguments[:2]):
@@ -206,13 +208,14 @@ class Run:
     def add_handle(self, step, arguments, file, got):
         if step.call == "mmap" and got == "ENODEV" and KERNEL < (6, 6):
             return got, got
+        flags = arguments[1] if step.call == "open" else os.O_RDWR
         if step.call == "open":
             arguments[1] &= ~os.O_DIRECT  # each file system has its own rules for alignment
         wanted = file.fd if step.call == "dup" else make_call(step.call, *arguments)
         if isinstance(wanted, int) and step.call == "mmap":
             self.local_mappings.append(wanted)
         elif isinstance(wanted, int) and step.call != "dup":
-            file = OpenFile(wanted, arguments[1] if step.call == "open" else os.O_RDWR, self.overwrites)
+            file = OpenFile(wanted, flags, self.overwrites)
             self.files.append(file)
             self.note_stat(file.inode)  # the mount cannot see an fstat(2) that follows
         if isinstance(got, int):
@@ -244,8 +247,9 @@ def is_comparable(call, arguments, files):
     """False for a call whose result is undefined on a local disk, or that an old kernel does not support."""
     if call == "store":
         return arguments[2] + len(arguments[1]) <= files[0].size()
-    if call == "sendfile":  # within one file, the result depends on when the kernel copies each page
-        return files[0].inode != files[1].inode
+    if call == "sendfile":
+        # Within one file, the result depends on when the kernel copies each page. With O_DIRECT, exception 1 allows two results.
+        return files[0].inode != files[1].inode and not (files[1].is_direct and files[1].is_read_only)
     if call == "open" and arguments[1] & os.O_PATH:
         return KERNEL >= (6, 18)
     return True
