@@ -17,6 +17,7 @@ struct saved_client {
 	struct wire_fingerprint seen, seen_elsewhere;
 	bool leader_has_answered;
 	uint64_t outage_ms;
+	bool is_resuming;
 };
 
 /* An unfinished change, as it is saved for the new process. This struct also saves a lock that the client has granted
@@ -53,6 +54,7 @@ static const struct field client_list[] = {
         [18] = FIELD(leader_has_answered),
         [19] = FIELD(outage_ms),
         /* 20 is retired */
+        [21] = FIELD(is_resuming),
 };
 #undef STRUCT
 
@@ -132,6 +134,7 @@ void client_save(const struct client *c, struct buf *out)
 	                         .protocol_version = c->core.protocol_version,
 	                         .leader_has_answered = c->requests.silence.has_answered,
 	                         .outage_ms = client_outage_ms(c),
+	                         .is_resuming = session_is_resuming(&c->session),
 	                         .seen = client_seen(c),
 	                         .seen_elsewhere = c->links.question.seen[WIRE_SEEN_ELSEWHERE]};
 	struct buf changes = {0}, locks = {0};
@@ -341,6 +344,9 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 	if (client_caches(&c->core))
 		load_lease(&c->lease, &saved);
 	load_changes(c, &saved);
+	/* The session may have an heir by now, and the nodes could then not say whether a new change in it was made. */
+	if (saved.is_resuming && saved.session != 0 && c->core.opts.on_session_resumed != NULL)
+		session_suspended(&c->session);
 	if (c->core.protocol_version == 0)
 		c->core.protocol_version = saved.protocol_version;
 	if (c->nearest.index_seen < saved.index_seen)

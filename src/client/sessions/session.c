@@ -210,7 +210,7 @@ static bool may_resume(const struct session *s)
 }
 
 /* The changes that were sent stay as they are, until the nodes answer them. So do claims. */
-static void session_suspended(struct session *s)
+void session_suspended(struct session *s)
 {
 	struct client_req *r, *next;
 

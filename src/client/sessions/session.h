@@ -46,6 +46,7 @@ bool session_is_over(const struct session *s, const struct client_req *r);
 /* Handle a change that a node has refused because the change's session has ended or is suspended. `is_not_made`: see
  * FS_CHANGE_NOT_MADE. */
 void session_refused(struct session *s, struct client_req *r, bool is_not_made);
+void session_suspended(struct session *s);         /* the leader has suspended the open session */
 bool session_is_resuming(const struct session *s); /* implements client_is_resuming() */
 /* Resume a suspended session if all its changes have ended. Call this only while no lock awaits its claim. */
 void session_resume_if_settled(struct session *s);
