@@ -29,7 +29,7 @@ MARIADB="mariadb-server-core mariadb-client-core"
 TEST="acl age ccache check mold python3 sqlite3 strace rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
 	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml zsh fish
 	postgresql redis-server rsyslog python3-lmdb python3-plyvel $MARIADB"
-HEAVY="acl fio nfs-ganesha-vfs libnfs-utils stress-ng vim"
+HEAVY="acl fio golang-go nfs-ganesha-vfs libnfs-utils stress-ng vim"
 WEB="chromium"
 RECIPES="bind9-dnsutils dnsmasq-base haproxy idn2 keepalived lego nginx openssh-server pebble procps prometheus systemd-container"
 # In Debian 12, promtool is part of the server's package.

@@ -162,7 +162,7 @@ heavy: deps-test
 	@scripts/deps.sh heavy
 	@$(MAKE) $(PARALLEL) check-programs
 	@E2E_FULL=1 LARGE_DIR_FILES=$(or $(LARGE_DIR_FILES),1000000) B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -v -k 'test_heavy|test_api_bursts|test_large_dir|test_tools|test_emergencies|sqlite|each_once'
+		/usr/bin/python3 tests/e2e/run.py -v -k 'test_heavy|test_api_bursts|test_large_dir|test_tools|test_emergencies|test_overwrites|sqlite|each_once'
 
 ## exercise: EXERCISE_SEQUENCES=10000 random sequences of calls, compared with a local directory (EXERCISE_SEED=n)
 exercise: deps-test

@@ -5,6 +5,7 @@
 #include <linux/fuse.h>
 #include <stdlib.h>
 #include <utlist.h>
+#include "../locks/truncation.h"
 #include "../open_files/handle.h"
 #include "../open_files/sized_reads.h"
 #include "../state/lost_inodes.h"
@@ -79,7 +80,9 @@ void kernel_cache_note_open(struct mount *m, const struct file *f, const struct 
 	const struct timed_object *o = find_object(
 	        &m->kernel_cache, object_of_inode(view_cluster_ino(&m->view, attr->ino)));
 
-	if (o != NULL && o->until_ms > kernel_now_ms(m) && !sized_reads_note_open(m, f, attr))
+	if (o == NULL || o->until_ms <= kernel_now_ms(m))
+		return;
+	if (truncation_is_pending(f->inode) || !sized_reads_note_open(m, f, attr))
 		(void)m->shell->kernel.expire_attributes(m, attr->ino);
 }
 

@@ -216,6 +216,22 @@ bool truncation_is_pending(const struct inode *i)
 	return i != NULL && find_newest(i) != NULL;
 }
 
+bool truncation_is_pending_for(const struct inode *i, pid_t tid)
+{
+	for (const struct file *f = i->files; f != NULL; f = f->next)
+		if (is_pending(f) && f->pid == tid)
+			return true;
+	return false;
+}
+
+bool truncation_hides_size(const struct inode *i, const struct fs_attr *attr)
+{
+	const struct truncation *t = i != NULL && i->changes == NULL ? find_newest(i) : NULL;
+
+	return t != NULL && t->size > 0 && attr->version > t->version &&
+	       (attr->size != t->size || attr->mtime_ns != t->mtime_ns);
+}
+
 void truncation_show(struct mount *m, struct fs_attr *attr)
 {
 	const struct inode *i =

@@ -39,7 +39,12 @@ void truncation_fail(struct mount *m, struct file *f);
 
 /* Whether the inode has a pending truncation. `i` may be NULL. */
 bool truncation_is_pending(const struct inode *i);
-/* If so, give `attr` the size and mtime that the file has after the truncation alone. Editors compare the mtime before
+/* Whether thread `tid` has begun one of them. */
+bool truncation_is_pending_for(const struct inode *i, pid_t tid);
+/* Whether `attr` shows that another host has written since the open(2) of a pending truncation. Only the nodes then know
+ * which size the truncation leaves. `i` may be NULL. */
+bool truncation_hides_size(const struct inode *i, const struct fs_attr *attr);
+/* During a pending truncation, give `attr` the size and mtime that the file has after the truncation alone. Editors compare the mtime before
  * close(2) with the one after it. */
 void truncation_show(struct mount *m, struct fs_attr *attr);
 

@@ -69,6 +69,11 @@ static bool reads_contents_of(const struct request *r, const struct file *f)
 	return r->inode == f->inode && fs_op_has(op->kind, FS_READS_CONTENTS);
 }
 
+static bool needs_truncation_of(const struct request *r, const struct file *f)
+{
+	return r->args.needs_truncation && r->inode == f->inode;
+}
+
 static bool syncs(const struct request *r, const struct file *f)
 {
 	return r->args.kind == REQUEST_FSYNC && r->inode == f->inode;
@@ -88,7 +93,8 @@ static bool must_follow(const struct request *r, const struct file *f)
 
 	if (changes_contents_of(r, f))
 		return !truncation_can_carry(r);
-	if ((r->args.file == f && r->args.ino != 0) || syncs(r, f))
+	if ((r->args.file == f && r->args.ino != 0) || syncs(r, f) ||
+	    needs_truncation_of(r, f))
 		return true;
 	if (!r->is_change && reads_contents_of(r, f))
 		return t->size > 0;
@@ -118,7 +124,7 @@ bool truncation_order_holds_back(const struct request *r, struct file **send_now
 			continue;
 		waits = true;
 		if (f->inode->truncation == NULL &&
-		    (changes_contents_of(r, f) ||
+		    (changes_contents_of(r, f) || needs_truncation_of(r, f) ||
 		     (comes_from_opener(r, f) && !has_writer(f->inode))))
 			*send_now = f;
 	}

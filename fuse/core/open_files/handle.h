@@ -51,9 +51,7 @@ struct file {
 	bool lacks_write;    /* at the latest check, the mount had no right to lock the file */
 	int deferred_errno;  /* of a change that no call could report: fsync(2) and close(2) fail with it */
 	bool has_synced_errno; /* fsync(2) has reported that, which it does only once */
-	/* How its writes without O_APPEND have extended the file; see is_append(). */
-	enum { EXTENDS_UNKNOWN, EXTENDS_AT_OFFSETS, EXTENDS_BY_APPENDING } extends;
-	uint64_t extends_locks_seq; /* mount.locks_seq when it last got EXTENDS_AT_OFFSETS */
+	bool has_appended;  /* with RWF_APPEND; see is_append() */
 	bool may_be_mapped; /* the kernel has read pages through it */
 	pid_t mapper;       /* the thread for which it has last done so; 0: unknown */
 	struct truncation truncation;

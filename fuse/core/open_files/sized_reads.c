@@ -15,21 +15,17 @@ static bool may_get_sized_read(const struct file *f)
 	return (f->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY && !f->was_read;
 }
 
-/* A reader under a lock meets no writer. During a pending truncation, the kernel has the size 0. */
+/* A reader under a lock meets no writer. */
 bool sized_reads_are_expected(const struct mount *m, const struct inode *i)
 {
-	bool has_reader = false;
-
 	if (i == NULL || i->kernel_size > SIZED_READ_BYTES_MAX || i->is_directory ||
 	    i->locks != NULL || i->optimistic_locks != NULL || i->pages != NULL || m->stale ||
 	    m->at != 0 || past_has(m, i->ino))
 		return false;
-	for (const struct file *f = i->files; f != NULL; f = f->next) {
-		if (f->truncation.state == TRUNCATION_PENDING)
-			return false;
-		has_reader |= may_get_sized_read(f);
-	}
-	return has_reader;
+	for (const struct file *f = i->files; f != NULL; f = f->next)
+		if (may_get_sized_read(f))
+			return true;
+	return false;
 }
 
 bool sized_reads_await_fstat(const struct mount *m, const struct inode *i)

@@ -335,9 +335,7 @@ static bool has_write_flag(fuse_req_t req, const struct file *f, const struct fu
 }
 
 /* The kernel does not pass RWF_APPEND on. It sends such a write to the end of the file that it knows, where another host
- * may have written. Only /proc shows the flag, and asking for each write would slow all sequential writers. So the mount
- * stops asking when a program has extended existing contents at an offset of its own: such a program must be the only
- * one that extends the file anyway, until the next lock. */
+ * may have written. Only /proc shows the flag. */
 static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t offset)
 {
 	const struct mount *m = mount_of(req);
@@ -350,22 +348,14 @@ static bool is_append(fuse_req_t req, const struct fuse_file_info *fi, uint64_t 
 	/* The kernel does not pass RWF_NOAPPEND on either. */
 	if ((fi->flags & O_APPEND) != 0)
 		return offset == f->inode->kernel_size || !has_write_flag(req, f, fi, WRITE_NOAPPEND);
-	if (f->extends == EXTENDS_AT_OFFSETS && f->extends_locks_seq == m->locks_seq)
+	if (!f->has_appended && offset < f->inode->kernel_size)
 		return false;
-	if (f->extends != EXTENDS_BY_APPENDING && offset < f->inode->kernel_size)
+	if (offset == 0 && f->truncation.may_overwrite)
 		return false;
-	/* Most small files get one write, just after they were created or truncated. */
-	if (offset == 0 && (f->flags & (O_TRUNC | O_EXCL)) != 0)
+	if (!has_write_flag(req, f, fi, WRITE_APPEND))
 		return false;
-	if (has_write_flag(req, f, fi, WRITE_APPEND)) {
-		f->extends = EXTENDS_BY_APPENDING;
-		return true;
-	}
-	if (f->extends != EXTENDS_BY_APPENDING && offset > 0) {
-		f->extends = EXTENDS_AT_OFFSETS;
-		f->extends_locks_seq = m->locks_seq;
-	}
-	return false;
+	f->has_appended = true;
+	return true;
 }
 
 void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, off_t off,

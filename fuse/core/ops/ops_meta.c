@@ -168,6 +168,7 @@ static void reply_attr(struct request *r, const struct fs_result *res, bool kern
 	struct mount *m = r->mount;
 	struct fs_attr shown = res->attr;
 	struct kernel_timeouts timeouts = {0};
+	bool precedes_truncation;
 	struct inode *i;
 	struct stat st;
 
@@ -183,9 +184,12 @@ static void reply_attr(struct request *r, const struct fs_result *res, bool kern
 	}
 	kernel_inodes_update(&m->kernel_inodes, &res->attr);
 	i = inode_find(&m->inodes, res->attr.ino);
-	truncation_show(m, &shown);
+	/* A READ has waited for earlier truncations, so it counts as made before one that is pending now. */
+	precedes_truncation = r->args.op.kind == FS_OP_READ && truncation_is_pending(i);
+	if (!precedes_truncation)
+		truncation_show(m, &shown);
 	reply_stat(&st, &m->view, &shown);
-	if (i != NULL)
+	if (i != NULL && !precedes_truncation)
 		i->kernel_size = (uint64_t)st.st_size;
 	if (i != NULL && file_wants_large_blocks(m, i))
 		st.st_blksize = FS_WRITE_BYTES_MAX;
@@ -204,11 +208,16 @@ static void getattr_done(struct request *r, const struct fs_result *res)
 	if (again.tries++ == 0)
 		again.until_ms = mount_now_ms(m) + PAGES_CHECK_MS_MAX;
 	again.skips_cache = true;
-	if (i == NULL || request_is_stale(r) || truncation_is_pending(i) ||
-	    pages_try_growing(m, i, &res->attr) || mount_now_ms(m) >= again.until_ms)
-		reply_attr(r, res, true);
-	else
+	if (truncation_hides_size(i, &res->attr) && !again.needs_truncation) {
+		again.needs_truncation = true;
+		again.ino = i->ino;
 		request_start(m, request_take(r), &again);
+	} else if (i == NULL || request_is_stale(r) || truncation_is_pending(i) ||
+	           pages_try_growing(m, i, &res->attr) || mount_now_ms(m) >= again.until_ms) {
+		reply_attr(r, res, true);
+	} else {
+		request_start(m, request_take(r), &again);
+	}
 }
 
 static struct request_args getattr_args(uint64_t ino)
@@ -237,9 +246,16 @@ static void size_with_contents_done(struct request *r, const struct fs_result *r
 static bool may_precede_sized_read(struct mount *m, pid_t tid, uint64_t ino)
 {
 	const struct last_lookup *l = entries_last_lookup(m, tid, ino);
+	const struct inode *i = inode_find(&m->inodes, ino);
 
-	return sized_reads_are_expected(m, inode_find(&m->inodes, ino)) &&
-	       (tid == 0 || l == NULL || l->is_used || !entries_lookup_is_current(m, l));
+	if (!sized_reads_are_expected(m, i))
+		return false;
+	/* The READ would wait for the truncation. That is right only for a reader that has just opened the file: it
+	 * would otherwise read 0 bytes, as bash's `source` does. */
+	if (truncation_is_pending(i) &&
+	    (truncation_is_pending_for(i, tid) || !sized_reads_await_fstat(m, i)))
+		return false;
+	return tid == 0 || l == NULL || l->is_used || !entries_lookup_is_current(m, l);
 }
 
 /* The host can lose the right to read the top directory, that of subdir= can be missing, and the point of at= can be
@@ -285,6 +301,7 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *)
 		a.done = root_attr_done;
 		a.handles_errors = true;
 	} else if (may_precede_sized_read(m, fuse_req_ctx(req)->pid, ino)) {
+		a.ino = ino;
 		a.op.kind = FS_OP_READ;
 		a.op.range.size = SIZED_READ_BYTES_MAX;
 		a.done = size_with_contents_done;

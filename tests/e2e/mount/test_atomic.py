@@ -193,6 +193,18 @@ def test_rwf_append_keeps_what_the_other_host_has_appended(shared):
     equal((a / "log").read_bytes(), b"3:bababa", "the file")
 
 
+def test_rwf_append_works_after_o_excl_and_after_writes_that_have_extended_the_file(shared):
+    a, b = shared.fresh()
+    with open(a / "log", "xb", 0) as here, open(b / "log", "ab", 0) as there:
+        there.write(b"1")
+        os.pwritev(here.fileno(), [b"2"], 0, os.RWF_APPEND)
+    with open(a / "log", "r+b", 0) as here, open(b / "log", "ab", 0) as there:
+        os.pwrite(here.fileno(), b"3", 2)
+        there.write(b"4")
+        os.pwritev(here.fileno(), [b"5"], 0, os.RWF_APPEND)
+    equal((a / "log").read_bytes(), b"12345", "the file")
+
+
 def test_rwf_noappend_writes_at_its_offset(shared):
     a, b = shared.fresh()
     with open(a / "log", "ab", 0) as f:

@@ -37,7 +37,7 @@ def value_of(i, writer):
 # A reader reads its files in turn. It prints each value that differs from the previous one, without the final newline.
 SHELL_READER = 'last=none; while :; do for f; do {}; [ "$value" = "$last" ] || echo "$value"; last=$value; done; done'
 PYTHON_READER = r"""
-import itertools, sys
+import itertools, os, sys
 def values():
     for path in itertools.cycle(sys.argv[1:]):
         with open(path) as f:
@@ -58,8 +58,33 @@ NODE_READER = r"""
     }
 })();
 """
+GO_READER = r"""
+package main
+
+import ("fmt"; "log"; "os"; "strings")
+
+func main() {
+    for last := "none"; ; {
+        for _, path := range os.Args[1:] {
+            data, err := os.ReadFile(path)
+            if err != nil {
+                log.Fatal(err)
+            }
+            if value := string(data); value != last {
+                if value == "" || strings.HasSuffix(value, "\n") {
+                    fmt.Println(strings.TrimSuffix(value, "\n"))
+                } else {
+                    fmt.Printf("%q\n", value)
+                }
+                last = value
+            }
+        }
+    }
+}
+"""
 READERS = {"sh": ["sh", "-c", SHELL_READER.format('IFS= read -r value < "$f"'), "-"],
            "cat": ["sh", "-c", SHELL_READER.format('value=$(cat "$f")'), "-"],
+           "fstat": [sys.executable, "-c", PYTHON_READER.replace("f.read()", "os.read(f.fileno(), os.fstat(f.fileno()).st_size).decode()")],
            "python": [sys.executable, "-c", PYTHON_READER]}
 
 
@@ -139,6 +164,17 @@ def test_node_js_gets_whole_values(env, shared):
         raise Skipped("Node.js is not installed")
     for files in ["f"], ["f", "f", "g"]:
         race(env, shared, {"node": ["node", "-e", NODE_READER]}, files)
+
+
+@limit(240)
+def test_go_gets_whole_values(env, shared):
+    if shutil.which("go") is None:
+        raise Skipped("Go is not installed")
+    (env.dir / "reader.go").write_text(GO_READER)
+    built = run(["env", f"GOCACHE={env.dir}/cache", "go", "build", "reader.go"], env.dir, 120, cwd=env.dir)
+    equal(built.returncode, 0, f"the exit code of go build ({built.stderr})")
+    for files in ["f"], ["f", "f", "g"]:
+        race(env, shared, {"go": [env.dir / "reader"]}, files)
 
 
 def check_one_entry_each(env, cluster):

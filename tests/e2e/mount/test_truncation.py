@@ -146,3 +146,14 @@ def test_a_redirection_stays_atomic_while_the_file_is_open_a_second_time(shared)
 def test_a_redirection_stays_atomic_if_it_replaces_a_descriptor_of_the_same_file(shared):
     a, _ = shared.fresh()
     check_one_change(shared.a, a, "exec >> f; (/bin/true; echo x) > f; true")
+
+
+def test_stat_shows_what_another_host_has_written_since_open(shared):
+    a, b = shared.fresh()
+    for mode in "wb", "ab":
+        (a / "f").write_text("old and long\n")
+        with opened(a / "f", TRUNCATE):
+            with open(b / "f", mode) as there:
+                there.write(b"hello\n")
+            equal((a / "f").stat().st_size, 6, f"the size after a write with the mode {mode}")
+        equal((a / "f").read_text(), "hello\n", "the file")
