@@ -85,6 +85,8 @@ struct mount_processes {
 	/* Whether thread `tid` has the inode open with the same access mode and O_APPEND bit as in `flags`. */
 	enum process_answer (*has_descriptor)(const struct mount *m, pid_t tid, uint64_t ino,
 	                                      int flags);
+	/* Whether it has a shared mapping of the inode. This is slow. This pointer may be NULL. */
+	bool (*has_mapping)(const struct mount *m, pid_t tid, uint64_t ino);
 	/* Whether thread `tid` has a descriptor of the inode with an exclusive flock(2) lock that only the kernel knows.
 	 * This pointer may be NULL. */
 	enum flock_answer (*find_flock)(const struct mount *m, pid_t tid, uint64_t ino,

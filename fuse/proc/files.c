@@ -73,15 +73,14 @@ uint64_t proc_number(const char *text, const char *field, int base)
 	return at != NULL ? strtoull(at + strlen(field), NULL, base) : 0;
 }
 
-/* Get "major:minor" of a mount in the namespace of `tid`. */
-static bool find_device(pid_t tid, uint64_t mount_id, char device[32])
+bool proc_find_device(pid_t tid, uint64_t mount_id, char device[PROC_DEVICE_BYTES])
 {
 	FILE *f = proc_open_stream(tid, "mountinfo");
 	struct mountinfo table = mountinfo_read(f);
 	const struct mountinfo_row *row = mountinfo_find(&table, (int)mount_id);
 
 	if (row != NULL)
-		(void)snprintf(device, 32, "%s", row->device);
+		(void)snprintf(device, PROC_DEVICE_BYTES, "%s", row->device);
 	mountinfo_free(&table);
 	if (f != NULL)
 		(void)fclose(f);
@@ -90,11 +89,11 @@ static bool find_device(pid_t tid, uint64_t mount_id, char device[32])
 
 bool proc_is_same_file_system(pid_t tid, uint64_t mount_id, uint64_t our_id)
 {
-	char theirs[32], ours[32];
+	char theirs[PROC_DEVICE_BYTES], ours[PROC_DEVICE_BYTES];
 
 	return mount_id == our_id ||
-	       (find_device(tid, mount_id, theirs) && find_device(getpid(), our_id, ours) &&
-	        strcmp(theirs, ours) == 0);
+	       (proc_find_device(tid, mount_id, theirs) &&
+	        proc_find_device(getpid(), our_id, ours) && strcmp(theirs, ours) == 0);
 }
 
 bool proc_has_ended(pid_t tid)

@@ -25,6 +25,9 @@ FILE *proc_open_stream(pid_t pid, const char *name);
 bool proc_read_file(pid_t pid, const char *name, char *text, size_t size);
 /* Returns the number that follows `field` in `text`, or 0 if the text does not contain `field`. */
 uint64_t proc_number(const char *text, const char *field, int base);
+#define PROC_DEVICE_BYTES 32
+/* Get "major:minor" of a mount in the namespace of `tid`. */
+bool proc_find_device(pid_t tid, uint64_t mount_id, char device[PROC_DEVICE_BYTES]);
 /* Whether the mount `mount_id` of thread `tid` shows the same file system as the mount `our_id` of this process. */
 bool proc_is_same_file_system(pid_t tid, uint64_t mount_id, uint64_t our_id);
 /* Whether there is certainly no thread with this id. This needs no /proc. */

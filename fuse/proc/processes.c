@@ -21,6 +21,7 @@
 #include "files.h"
 #include "flocks.h"
 #include "host_shutdown.h"
+#include "mappings.h"
 #include "threads.h"
 #include "../linux_mount.h"
 #include "../../src/base/log.h"
@@ -112,6 +113,12 @@ static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint
 	}
 	(void)closedir(dir);
 	return answer;
+}
+
+static bool has_mapping(const struct mount *m, pid_t tid, uint64_t ino)
+{
+	return mappings_has_shared(tid, (uint64_t)linux_mount_of(m)->mount_id,
+	                           view_shown_ino(&m->view, ino));
 }
 
 /* ---- parents and descendants ---- */
@@ -619,6 +626,7 @@ const struct mount_processes linux_processes = {
         .reads_at_offset = reads_at_offset,
         .opens_by_handle = opens_by_handle,
         .copy_length = find_copy_length,
+        .has_mapping = has_mapping,
         .write_flags = find_write_flags,
         .find_user = find_user,
         .call_kind = find_call_kind,

@@ -108,7 +108,10 @@ bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const
 	/* No process has a descriptor of a released file. */
 	if (!l->bytes && l->file->is_released && descends_from(m, f->pid, l->file->pid))
 		return true;
-	return file_is_held_by(m, f, l->pid) == PROCESS_YES;
+	if (file_is_held_by(m, f, l->pid) == PROCESS_YES)
+		return true;
+	return file_may_change_pages(f) && m->shell->processes->has_mapping != NULL &&
+	       m->shell->processes->has_mapping(m, l->pid, f->inode->ino);
 }
 
 static void drop_marks_of_closed_files(const struct mount *m, struct held_lock *l)

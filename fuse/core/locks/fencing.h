@@ -23,7 +23,7 @@ bool fencing_stops_read(const struct request *r);
 
 /* Whether thread `tid` holds `l`, or descends from a holder. */
 bool fencing_covers_thread(const struct mount *m, const struct held_lock *l, pid_t tid);
-/* Whether a holder of `l` has opened `f`, or has inherited it. */
+/* Whether a holder of `l` has opened `f`, or has inherited it or a mapping of it. */
 bool fencing_covers_file(const struct mount *m, const struct held_lock *l, const struct file *f);
 
 /* Remember the locks whose holders have `f`. Its truncation and its changed pages then stay fenced if the program exits,

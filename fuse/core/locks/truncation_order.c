@@ -46,6 +46,9 @@ static bool ends_lock(const struct request *r)
 
 	if (request_is_barrier(r))
 		return f != NULL && f->is_released && locks_has_lock_of_file(f);
+	if (r->args.op.kind == FS_OP_LOCK) /* a conversion */
+		return (r->args.op.flags & FS_F_LOCK_SHARED) != 0 && r->inode != NULL &&
+		       locks_owner_has_exclusive(r->inode, &r->args.op);
 	return r->args.op.kind == FS_OP_UNLOCK;
 }
 
@@ -93,8 +96,7 @@ static bool must_follow(const struct request *r, const struct file *f)
 
 	if (changes_contents_of(r, f))
 		return !truncation_can_carry(r);
-	if ((r->args.file == f && r->args.ino != 0) || syncs(r, f) ||
-	    needs_truncation_of(r, f))
+	if ((r->args.file == f && r->args.ino != 0) || syncs(r, f) || needs_truncation_of(r, f))
 		return true;
 	if (!r->is_change && reads_contents_of(r, f))
 		return t->size > 0;

@@ -34,12 +34,13 @@ static bool may_have_changed(const struct mount *m, const struct held_lock *l,
 	return false;
 }
 
-bool lock_data_write_back(struct mount *m, const struct held_lock *l)
+bool lock_data_write_back(struct mount *m, const struct held_lock *l, bool ends)
 {
 	if (l == NULL || m->closing)
 		return false;
 	for (struct pages *p = m->pages.all; p != NULL; p = p->next) {
-		if (!p->is_writable || (!l->lost && lock_data_stays_on_this_host(p->inode, l)))
+		if (!p->is_writable ||
+		    (!l->lost && lock_data_stays_on_this_host(p->inode, ends ? l : NULL)))
 			continue;
 		if (may_have_changed(m, l, p->inode))
 			pages_remove_for_lock(m, p);

@@ -222,7 +222,7 @@ static bool begin_releasing_locks(struct mount *m, const struct file *f, bool *a
 	for (struct held_lock *l = f->inode->locks; l != NULL; l = l->next) {
 		if (l->file != f)
 			continue;
-		*awaits_pages |= lock_data_write_back(m, l);
+		*awaits_pages |= lock_data_write_back(m, l, true);
 		awaits_truncations |= !l->lost && m->truncations.pending != NULL;
 		if (l->released_after == 0)
 			l->released_after = m->last_handle;

@@ -282,9 +282,9 @@ static void close_write_back_done(struct request *r, const struct fs_result *)
 }
 
 /* After a handover, the previous process may have sent the LOCK or UNLOCK, which must not be sent twice. */
-static bool must_write_back(struct mount *m, const struct held_lock *l)
+static bool must_write_back(struct mount *m, const struct held_lock *l, bool ends)
 {
-	return (m->resumed == NULL || m->resumed->change == 0) && lock_data_write_back(m, l);
+	return (m->resumed == NULL || m->resumed->change == 0) && lock_data_write_back(m, l, ends);
 }
 
 void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t owner, int errnum)
@@ -297,7 +297,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	                               .lock_owner = owner,
 	                               .close_errno = errnum};
 
-	if (must_write_back(m, held_lock_find(f->inode, owner, true)))
+	if (must_write_back(m, held_lock_find(f->inode, owner, true), true))
 		request_start(m, req, &a);
 	else
 		unlock_process(m, req, f, owner, errnum);
@@ -410,14 +410,13 @@ static void write_back_done(struct request *r, const struct fs_result *)
 	free(op);
 }
 
-/* Whether other hosts can lock the file after `op`, as far as `l` is concerned. */
-static bool lets_others_in(const struct held_lock *l, const struct fs_op *op)
+static bool ends_lock(const struct held_lock *l, const struct fs_op *op)
 {
 	struct buf rest = {};
 	bool is_empty;
 
 	if (op->kind == FS_OP_LOCK)
-		return !l->bytes && !l->lost && (op->flags & FS_F_LOCK_SHARED) != 0;
+		return false;
 	buf_put(&rest, l->ranges.data, l->ranges.len);
 	lock_ranges_remove(&rest, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
 	is_empty = rest.len == 0;
@@ -425,12 +424,22 @@ static bool lets_others_in(const struct held_lock *l, const struct fs_op *op)
 	return is_empty;
 }
 
+/* Whether `op` lets other hosts take a lock that `l` has kept from them. */
+static bool lets_others_in(const struct held_lock *l, const struct fs_op *op)
+{
+	if (ends_lock(l, op))
+		return true;
+	return !l->lost && !l->is_shared &&
+	       (op->kind == FS_OP_UNLOCK || (op->flags & FS_F_LOCK_SHARED) != 0);
+}
+
 static void start_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op)
 {
 	struct mount *m = mount_of(req);
 	const struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
 
-	if (l == NULL || m->pages.all == NULL || !lets_others_in(l, op) || !must_write_back(m, l)) {
+	if (l == NULL || m->pages.all == NULL || !lets_others_in(l, op) ||
+	    !must_write_back(m, l, ends_lock(l, op))) {
 		continue_lock_op(req, f, op);
 		return;
 	}

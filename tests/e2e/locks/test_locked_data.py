@@ -3,6 +3,7 @@
 import fcntl
 import os
 import sqlite3
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from itertools import product
 
@@ -43,6 +44,46 @@ def test_an_unlock_writes_back_the_other_mapped_files_of_its_holder(env):
                 app(store, app(map_shared, app(os.open, a / name, os.O_RDWR)), b"new")
                 equal(app.lock(fcntl.LOCK_UN) if release == "unlock" else app(os.close, app.fd), None, release)
                 equal([successor.lock(fcntl.LOCK_EX), (b / name).read_text()[:3]], [None, "new"], f"the next holder of {name}")
+
+
+def map_and_close(path):
+    fd = os.open(path, os.O_RDWR)
+    address = map_shared(fd)
+    os.close(fd)
+    return address
+
+
+def map_in_another_thread(path):
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(map_and_close, path).result()
+
+
+def test_an_unlock_writes_back_a_mapping_whose_opener_has_ended(env):
+    with env.cluster(1) as cluster:
+        a = cluster.mount("a", MAPPABLE)
+        (a / "lock").touch()
+        for kind in LOCK_CALLS:
+            (a / f"{kind}.map").write_text("old".ljust(SIZE))
+            with Holder(a / "lock", kind) as app:
+                app(store, app(map_in_another_thread, a / f"{kind}.map"), b"new")
+                equal(app.lock(fcntl.LOCK_UN), None, "the unlock")
+                equal(cluster.ctl("get", f"{kind}.map").stdout[:3], b"new", f"the file after the unlock of {kind}")
+
+
+def test_a_conversion_or_a_partial_unlock_carries_the_data(env):
+    with env.cluster(1) as cluster:
+        a = cluster.mount("a", MAPPABLE)
+        (a / "lock").touch()
+        for how, truncates in product((fcntl.LOCK_SH, fcntl.LOCK_UN), (False, True)):
+            name = f"{how}-{truncates}.map"
+            (a / name).write_text("old".ljust(SIZE))
+            with Holder(a / "lock", how=None) as app:
+                app(fcntl.lockf, app.fd, fcntl.LOCK_EX, 10)
+                fd = app(os.open, a / name, os.O_RDWR | (os.O_TRUNC if truncates else 0))
+                if not truncates:
+                    app(store, app(map_shared, fd), b"new")
+                equal(app(fcntl.lockf, app.fd, how, 1, 5), None, "the change of one byte's lock")
+                equal(cluster.ctl("get", name).stdout[:3], b"" if truncates else b"new", f"the file {name}")
 
 
 def test_the_position_after_an_append_follows_the_size_on_the_other_host(shared):
