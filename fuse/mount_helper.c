@@ -64,13 +64,8 @@ int options_parse_helper_line(struct mount_options *o, int argc, char *const arg
 int options_parse_helper_list(struct mount_options *o, const char *list, bool is_root,
                               struct rfs_err *err)
 {
-	int rc;
+	const int rc = options_parse_list(o, list, err);
 
-	/* By default mount(8) allows suid and dev, but libfuse does not. So add both options, if
-	 * the caller may use them. Later options override them. */
-	if (is_root)
-		o->flags &= ~(uint64_t)(MS_NOSUID | MS_NODEV);
-	rc = options_parse_list(o, list, err);
 	return rc == 0 ? options_finish(o, is_root, err) : rc;
 }
 

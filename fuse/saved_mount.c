@@ -154,6 +154,15 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 	return 0;
 }
 
+void saved_mount_take_privileges(const struct saved_mount *s, struct mount_options *o)
+{
+	const uint64_t both = MS_NOSUID | MS_NODEV;
+	struct fixed_value old[FIXED_END] = {0};
+
+	if (decode_options(reader_of(s->fixed, s->fixed_len), old))
+		o->flags = (o->flags & ~both) | (old[FIXED_FLAGS].number & both);
+}
+
 bool saved_mount_has_lease(const struct saved_mount *s)
 {
 	struct fixed_value old[FIXED_END] = {0};

@@ -57,5 +57,8 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
                               const char *cluster, struct rfs_err *err);
 /* Whether the options of the saved mount need a cache lease (options_need_lease()). */
 bool saved_mount_has_lease(const struct saved_mount *s);
+/* Give `o` the flags nosuid and nodev of the saved mount. Its arguments need not name them, because they were not the
+ * default of mount.raftfs in release 1.3.0. */
+void saved_mount_take_privileges(const struct saved_mount *s, struct mount_options *o);
 
 #endif

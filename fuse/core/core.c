@@ -75,6 +75,7 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                     * use those of a crashed raftfs. */
 	                    .last_handle = s->id >> 1,
 	                    .kernel_drops_names = s->kernel_drops_names};
+	m->view.has_acl = s->options->acl;
 	m->view.root = s->root != 0 ? s->root : FS_ROOT_INO;
 	m->commands.last_number = (uint32_t)s->id;
 	m->started_s = (time_t)(m->shell->date_ns(m) / 1000000000u);

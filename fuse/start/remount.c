@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "successor.h"
@@ -136,6 +137,8 @@ static int parse_wanted_options(struct remount *r, struct rfs_err *err)
 	const char *word;
 	int rc;
 
+	/* A running mount of release 1.3.0 can lack these default flags. */
+	r->wanted.flags &= r->flags | ~(uint64_t)(MS_NOSUID | MS_NODEV);
 	if (is_partial) {
 		r->wanted.id = running->id;
 		put_own_options(&list, running);
@@ -144,7 +147,8 @@ static int parse_wanted_options(struct remount *r, struct rfs_err *err)
 		const bool only_repeats_kernel = is_partial && !has_type(word, OPTION_FLAG) &&
 		                                 options_list_has(r->row->options, word);
 
-		if (strcmp(word, "remount") != 0 && !only_repeats_kernel)
+		/* mount.fuse adds suid and dev by itself. */
+		if (!options_list_has("remount,suid,dev", word) && !only_repeats_kernel)
 			buf_printf(&list, "%s,", word);
 	}
 	buf_put_u8(&list, 0);

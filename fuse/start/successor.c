@@ -105,6 +105,7 @@ static int inherit_options(struct program *p, struct rfs_err *err)
 	struct mount_options own = p->options, *o = &p->options;
 	int rc = parse_old_arguments(p, err);
 
+	saved_mount_take_privileges(&p->successor->mount, o);
 	o->mountpoint = own.mountpoint;
 	o->take_over = true;
 	o->check = own.check;

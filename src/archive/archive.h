@@ -57,6 +57,8 @@ struct copying {
 	bool is_in_table; /* export: `key` is in the table of keys, and not below that directory */
 	int top_fd;       /* export: the directory x->path; -1: not open */
 	bool made_top;    /* this run has created the directory that it copies to */
+	/* The copied directory, as closed as its parents make it. In an import, only a tar file's entry "." sets it. */
+	struct fs_attr top;
 	/* How much was copied. */
 	uint64_t files, directories, links, others, bytes, skipped;
 	uint64_t missing; /* see archive_missing() */
@@ -64,6 +66,7 @@ struct copying {
 	uint64_t unkept;  /* export --at: files and directories that the history lacks */
 	/* What export leaves out on purpose: numbers of files. */
 	uint64_t unprivileged, devices, vanishing, other_owners;
+	uint64_t acls; /* import: files with an access control list */
 };
 
 /* ---- archive_kind.c ---- */

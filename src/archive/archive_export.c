@@ -13,6 +13,7 @@
 #include "../cluster/points.h"
 #include "../cluster/tree_walk.h"
 #include "../cluster/xattrs.h"
+#include "../model/acl.h"
 
 #define REPLACED_TRIES  10u
 #define AHEAD_FILES_MAX 256u
@@ -27,6 +28,7 @@ struct exported {
 	struct cluster_value value;
 	bool is_plain; /* it is known to have no extended attributes and no spelling */
 	bool with_privileges;
+	bool is_narrowed; /* see narrow_file() */
 	bool stripped; /* it has lost set-ID bits or file capabilities */
 };
 
@@ -175,7 +177,7 @@ static int add_xattr(void *exported, const char *name, const void *value, size_t
 
 	if (strcmp(name, "security.capability") == 0 && !f->with_privileges)
 		f->stripped = true;
-	else
+	else if (!f->is_narrowed || strcmp(name, ACL_XATTR_ACCESS) != 0)
 		archive_entry_xattr_add_entry(f->entry, name, value, len);
 	return 0;
 }
@@ -204,12 +206,29 @@ static void set_path(struct copying *x, struct archive_entry *e)
 }
 
 /* Create f->entry for the current file, whose attributes are in f->value. */
+/* Give `f` the narrower mode and the owner of `closed`. Its access control list would widen that mode again. */
+static void narrow_file(struct exported *f, const struct fs_attr *closed)
+{
+	struct fs_attr *a = &f->value.attr;
+
+	f->is_narrowed = closed->mode != a->mode || closed->acl_limits != a->acl_limits;
+	*a = *closed;
+}
+
 static int describe_file(struct copying *x, struct exported *f)
 {
 	const struct fs_attr *a = &f->value.attr;
-	struct stat st = fs_stat_of(a);
+	struct stat st;
 	int rc;
 
+	/* A single file lands in a directory that keeps its own mode. */
+	if (x->only != NULL && x->top_fd >= 0 && !x->made_top && !S_ISLNK(a->mode)) {
+		struct fs_attr closed = *a;
+
+		fs_attr_close_like(&closed, &x->top);
+		narrow_file(f, &closed);
+	}
+	st = fs_stat_of(a);
 	f->with_privileges = x->keeps_privileges;
 	if (!f->with_privileges && !S_ISDIR(a->mode))
 		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
@@ -423,8 +442,12 @@ static int export_readable(struct copying *x, const struct access_view *view)
 
 	if (rc == 0) {
 		(void)cluster_list_ahead(x->cluster, &top.value.attr);
-		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
+		x->top = top.value.attr;
+		rc = cluster_close_like_parents(x->cluster, archive_key(x), 0, &x->top);
+		narrow_file(&top, &x->top);
 	}
+	if (rc == 0)
+		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
 	status = rc == 0 ? sink->open(x, top.entry) : explain_read(x, archive_key(x), rc);
 	if (status == 0)
 		status = export_tree(x, sink, &top, view);
@@ -458,6 +481,7 @@ int archive_export(struct copying *x, const char *key)
 
 	if (archive_begin(x, key, false) == 0) {
 		cluster_resolve_ahead(x->cluster, key, x->key.len);
+		cluster_resolve_parents_ahead(x->cluster, key, 0);
 		cluster_find_table_ahead(x->cluster);
 		x->ahead = mem_zalloc(sizeof(*x->ahead));
 		/* A revocation during the export may have hidden names without an error. */

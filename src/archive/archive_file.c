@@ -36,12 +36,11 @@ static bool copy_attributes(const char *path, const struct statx *st, int fd)
 	}
 	free(names);
 	free(value);
-	return is_copied && fchmod(fd, st->stx_mode & 0777) == 0;
+	return is_copied && fchmod(fd, st->stx_mode & ACCESSPERMS) == 0;
 }
 
-/* Create the temporary file in `dir`, and return its descriptor or -errno. `mode` is passed to open(2), so that the
- * umask or the directory's default ACL applies. fsdir_new_unnamed() cannot be used, because it takes no mode. */
-static int create_temporary(struct archive_file *f, const char *dir, mode_t mode)
+/* Create the temporary file in `dir`, and return its descriptor or -errno. */
+static int create_temporary(struct archive_file *f, const char *dir)
 {
 	int fd = -1;
 
@@ -49,9 +48,9 @@ static int create_temporary(struct archive_file *f, const char *dir, mode_t mode
 	             (unsigned)clock_random_u64()) >= PATH_MAX)
 		return -ENAMETOOLONG;
 	if (access("/proc/self/fd", X_OK) == 0)
-		fd = open(dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+		fd = open(dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 	if (fd < 0)
-		fd = open(f->temporary, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, mode);
+		fd = open(f->temporary, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
 	return fd >= 0 ? fd : -errno;
 }
 
@@ -68,7 +67,7 @@ static int open_replacement(struct archive_file *f, const char *path)
 	if ((exists ? !is_replaceable(path, &st) : errno != ENOENT) ||
 	    !fsdir_follow_links(path, f->target, dir))
 		return -EPERM;
-	fd = create_temporary(f, dir, exists ? 0600 : 0666);
+	fd = create_temporary(f, dir);
 	if (fd < 0 || !exists || copy_attributes(path, &st, fd))
 		return fd;
 	(void)close(fd);
@@ -80,6 +79,7 @@ int archive_file_open(struct archive_file *f, const char *path)
 {
 	const bool is_stdout = strcmp(path, "-") == 0;
 	const int fd = is_stdout ? -EPERM : open_replacement(f, path);
+	struct stat st;
 
 	if (fd == -ENOSPC || fd == -EDQUOT)
 		return fd;
@@ -89,7 +89,13 @@ int archive_file_open(struct archive_file *f, const char *path)
 		f->temporary[0] = '\0';
 		f->stream = is_stdout ? fdopen(dup(STDOUT_FILENO), "w") : fopen(path, "we");
 	}
-	return f->stream != NULL ? 0 : -errno;
+	if (f->stream == NULL)
+		return -errno;
+	/* A tar file has the files of all users. The shell, or an earlier export, may have opened it to others. */
+	if (fstat(fileno(f->stream), &st) == 0 && S_ISREG(st.st_mode) &&
+	    (st.st_mode & S_IRWXO) != 0)
+		(void)fchmod(fileno(f->stream), st.st_mode & S_IRWXU);
+	return 0;
 }
 
 int archive_file_finish(struct archive_file *f)

@@ -14,6 +14,7 @@
 #include "../cluster/local/value.h"
 #include "../cluster/staging.h"
 #include "../cluster/xattrs.h"
+#include "../model/shown.h"
 #include "../model/acl.h"
 #include "../model/etcd.h"
 #include "../model/file_step.h"
@@ -28,6 +29,7 @@ struct postponed {
 struct importing {
 	struct copying *x;
 	bool has_top;            /* the directory that the user gave exists */
+	bool closes_files;       /* see close_file() */
 	struct fs_result result; /* answer to the latest change */
 	struct rfs_err err;      /* an error of this machine */
 	struct fs_op
@@ -79,6 +81,29 @@ static int make_directory(struct importing *im, struct place p, uint32_t mode, u
 	return rc == 0 && !S_ISDIR(attr.mode) ? -ENOTDIR : rc;
 }
 
+static bool is_closed(const struct fs_attr *dir)
+{
+	return dir->mode != 0 && (dir->mode & S_IXOTH) == 0;
+}
+
+/* Like make_directory(), for one that the source does not describe. Above the top of a closed tar file, that directory
+ * may have been the one that closed it. */
+static int make_parent(struct importing *im, struct place p, uint64_t *ino)
+{
+	const struct fs_attr *top = &im->x->top;
+	const bool closes = is_closed(top) && im->x->key.len == im->x->root_len;
+	bool made;
+	const int rc = make_directory(im, p, closes ? 0700 : 0755, ino, &made);
+
+	if (rc != 0 || !made || !closes)
+		return rc;
+	return change(im, &(struct fs_op){FS_OP_SETATTR, .ino = *ino,
+	                                  .attr = {.valid = FS_SET_MODE | FS_SET_UID | FS_SET_GID,
+	                                           .mode = top->mode,
+	                                           .uid = top->uid,
+	                                           .gid = top->gid}});
+}
+
 /* Find the place of x->key, which is not empty. Creates missing directories, as mkdir -p does. */
 static int find_place(struct importing *im, struct place *p)
 {
@@ -91,14 +116,13 @@ static int find_place(struct importing *im, struct place *p)
 		size_t n = (size_t)(slash - key) - at + 1;
 
 		if (known->len < at + n || memcmp(known->data + at, key + at, n) != 0) {
-			bool made;
 			int rc;
 
 			known->len = at;
 			im->known_inos = mem_grow(im->known_inos, &im->known_cap, depth + 1,
 			                          sizeof(*im->known_inos));
 			p->name = (struct fs_str){key + at, (uint32_t)n - 1};
-			rc = make_directory(im, *p, 0755, &im->known_inos[depth], &made);
+			rc = make_parent(im, *p, &im->known_inos[depth]);
 			if (rc != 0)
 				return rc;
 			buf_put(known, key + at, n);
@@ -170,7 +194,9 @@ static int set_xattrs(struct importing *im, struct archive_entry *e, uint64_t in
 		if (rc != 0) /* without the list, the mode would let the wrong users in */
 			*mode &= S_IFMT | S_IRWXU;
 		else if (acl_get(&a, value, len) == 0 && a.n > 0)
-			(void)acl_set_mode(&a, mode);
+			im->x->acls += !acl_set_mode(&a, mode);
+		if (im->closes_files)
+			*mode &= archive_entry_mode(e);
 	}
 	return 0;
 }
@@ -331,7 +357,55 @@ static int make_top(struct importing *im)
 		return 0;
 	im->has_top = true;
 	rc = find_place(im, &p);
-	return rc == 0 ? make_directory(im, p, 0755, &ino, &im->x->made_top) : rc;
+	return rc == 0 ? make_directory(im, p, is_closed(&im->x->top) ? 0700 : 0755, &ino,
+	                                &im->x->made_top)
+	               : rc;
+}
+
+static struct fs_attr attr_of_entry(struct archive_entry *e)
+{
+	return (struct fs_attr){.mode = archive_entry_mode(e),
+	                        .uid = (uint32_t)archive_entry_uid(e),
+	                        .gid = (uint32_t)archive_entry_gid(e)};
+}
+
+/* If `e` is the top of a closed tar file, note that, and whether an existing target is more open. */
+static int note_top(struct importing *im, struct archive_entry *e)
+{
+	struct copying *x = im->x;
+	const struct fs_attr top = attr_of_entry(e);
+	struct fs_attr target;
+	int rc;
+
+	if (!x->is_tar || im->has_top || !S_ISDIR(top.mode) || !is_closed(&top) ||
+	    archive_set_key(x, archive_entry_pathname(e)) != NULL || x->key.len != x->root_len)
+		return 0;
+	x->top = top;
+	rc = cluster_resolve(x->cluster, archive_key(x), x->key.len, &target);
+	if (rc == 0)
+		rc = cluster_close_like_parents(x->cluster, archive_key(x), 0, &target);
+	im->closes_files = rc == 0 && !is_closed(&target);
+	if (im->closes_files)
+		dialog_warn(x->plan.user.dialog,
+		            "%s is open to all users, but the directory in %s is not. So the imported "
+		            "files get narrower modes",
+		            shown_key(archive_key(x)), x->path);
+	return cluster_is_unanswered(rc) ? rc : 0;
+}
+
+/* The target keeps its mode, so the files directly in it must keep out those whom the tar file's top has kept out. */
+static void close_file(const struct importing *im, struct archive_entry *e)
+{
+	const struct copying *x = im->x;
+	struct fs_attr a = attr_of_entry(e);
+
+	if (!im->closes_files || S_ISLNK(a.mode) ||
+	    memchr(x->key.data + x->root_len + 1, '/', x->key.len - x->root_len - 1) != NULL)
+		return;
+	fs_attr_close_like(&a, &x->top);
+	archive_entry_set_mode(e, a.mode);
+	archive_entry_set_uid(e, a.uid);
+	archive_entry_set_gid(e, a.gid);
 }
 
 static int find_linked(struct importing *im, const char *path, uint64_t *ino)
@@ -580,8 +654,10 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 	enum archive_key_kind kind;
 	struct buf data = {0};
 	uint64_t linked = 0;
-	int rc = cluster_is_interrupted(im->x->cluster) ? -EINTR : make_top(im);
+	int rc = cluster_is_interrupted(im->x->cluster) ? -EINTR : note_top(im, e);
 
+	if (rc == 0)
+		rc = make_top(im);
 	if (rc == -EINTR)
 		return archive_interrupted(im->x);
 	if (rc == 0 && hardlink != NULL && (rc = send_batch(im)) == 0)
@@ -602,6 +678,7 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 		return 0;
 	}
 	archive_count(x, e);
+	close_file(im, e);
 	kind = archive_key_kind(e);
 	if (kind == ARCHIVE_TABLE)
 		return 0;

@@ -218,6 +218,23 @@ static int leave_dir(struct copying *x, struct archive_entry *dir)
 	return 0;
 }
 
+/* The files rely on their directory to keep users out, so narrow an existing one if the original is closed. */
+static int close_existing_top(const struct copying *x)
+{
+	const uint32_t wanted = fs_attr_plain_mode(&x->top);
+	uint32_t kept = ~(uint32_t)S_IRWXO;
+	struct stat st;
+
+	if (x->made_top || x->only != NULL || (wanted & S_IXOTH) != 0)
+		return 0;
+	if (fstat(x->top_fd, &st) != 0)
+		return -errno;
+	kept &= st.st_gid == x->top.gid ? wanted | ~(uint32_t)S_IRWXG : ~(uint32_t)S_IRWXG;
+	return (st.st_mode & ~kept) == 0 || fchmod(x->top_fd, st.st_mode & kept & ALLPERMS) == 0
+	               ? 0
+	               : -errno;
+}
+
 static int open_dir(struct copying *x, struct archive_entry *top)
 {
 	uv_fs_t list;
@@ -234,7 +251,7 @@ static int open_dir(struct copying *x, struct archive_entry *top)
 		n = mkdir(x->path, 0700) == 0 ? 0 : -errno;
 	if (n >= 0) {
 		x->top_fd = open(x->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-		n = x->top_fd >= 0 && fchdir(x->top_fd) == 0 ? 0 : -errno;
+		n = x->top_fd >= 0 && fchdir(x->top_fd) == 0 ? close_existing_top(x) : -errno;
 	}
 	return n == 0 ? 0
 	              : failure_set(&x->failure, -EIO, "%s: %s: %s", x->plan.user.command, x->path,
@@ -242,7 +259,7 @@ static int open_dir(struct copying *x, struct archive_entry *top)
 }
 
 /* Set the attributes of the top directory, but only if the export created it. An existing directory keeps its
- * attributes. */
+ * attributes, apart from close_existing_top(). */
 static int close_dir(struct copying *x, struct archive_entry *top)
 {
 	if (x->made_top)

@@ -16,7 +16,7 @@ struct saved_client {
 	uint32_t changes_len, locks_len;
 	struct wire_fingerprint seen, seen_elsewhere;
 	bool leader_has_answered;
-	uint64_t outage_ms;
+	uint64_t outage_ms, cluster_id;
 	bool is_resuming;
 };
 
@@ -55,6 +55,7 @@ static const struct field client_list[] = {
         [19] = FIELD(outage_ms),
         /* 20 is retired */
         [21] = FIELD(is_resuming),
+        [22] = FIELD(cluster_id),
 };
 #undef STRUCT
 
@@ -135,6 +136,7 @@ void client_save(const struct client *c, struct buf *out)
 	                         .leader_has_answered = c->requests.silence.has_answered,
 	                         .outage_ms = client_outage_ms(c),
 	                         .is_resuming = session_is_resuming(&c->session),
+	                         .cluster_id = c->links.cluster_id,
 	                         .seen = client_seen(c),
 	                         .seen_elsewhere = c->links.question.seen[WIRE_SEEN_ELSEWHERE]};
 	struct buf changes = {0}, locks = {0};
@@ -353,6 +355,8 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 		c->nearest.index_seen = saved.index_seen;
 	if (saved.leader_has_answered)
 		silence_inherit(&c->requests.silence, client_now(&c->core), saved.outage_ms);
+	if (saved.cluster_id != 0)
+		c->links.cluster_id = saved.cluster_id;
 	seen_inherit(c, &saved.seen, &saved.seen_elsewhere);
 	client_await_session(c, false);
 	return 0;

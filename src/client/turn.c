@@ -104,6 +104,9 @@ static void take_status(struct client *c, struct link *l, const struct wire_stat
 		seen_go_back(c, &st->seen.state);
 		return;
 	}
+	if (st->seen.verdict == WIRE_SEEN_FITS &&
+	    c->links.question.seen[WIRE_SEEN_OWN].pos.index != 0)
+		link_note_data(l); /* the cluster may have been empty at the first reply */
 	session_take_status(&c->session, &st->seen);
 	if (c->nearest.link == NULL && c->requests.lists[REQ_OUTBOX] != NULL)
 		/* No node is selected for local reads yet, and this node may now qualify. Try again to send the waiting
@@ -132,6 +135,8 @@ static int dispatch(struct client *c, struct link *l, const struct frame *f, str
 	switch (f->type) {
 	case FRAME_REPLY:
 		seen_note_state(&c->links, &((const struct wire_reply *)m)->state);
+		if (((const struct wire_reply *)m)->result.index != 0)
+			link_note_data(l);
 		route_take_reply(&c->route, l, m);
 		break;
 	case FRAME_KEEP_ALIVE_REPLY: session_take_keep_alive(&c->session, m); break;
@@ -141,6 +146,7 @@ static int dispatch(struct client *c, struct link *l, const struct frame *f, str
 	case FRAME_REVOKE: lease_take_revoke(&c->lease, m); break;
 	case FRAME_EVENTS:
 		seen_note_state(&c->links, &((const struct wire_events *)m)->state);
+		link_note_data(l);
 		local_cache_note_events(&c->local_cache, m);
 		watch_take_events(&c->watches, l, m);
 		break;

@@ -48,6 +48,44 @@ void cluster_resolve_ahead(struct cluster *c, const char *path, size_t n)
 		cluster_send_ahead(c, &op);
 }
 
+/* Shorten *n from the length of a path in `key` to that of its parent, and return the read of that parent. */
+static struct fs_op parent_op(const char *key, size_t *n, uint64_t at)
+{
+	const char *slash = memrchr(key, '/', *n);
+	struct fs_op op;
+
+	*n = slash != NULL ? (size_t)(slash - key) : 0;
+	op = resolve_op(key, *n);
+	op.at = at;
+	return op;
+}
+
+void cluster_resolve_parents_ahead(struct cluster *c, const char *key, uint64_t at)
+{
+	for (size_t n = strlen(key); n > 0;) {
+		const struct fs_op op = parent_op(key, &n, at);
+
+		cluster_send_ahead(c, &op);
+	}
+}
+
+int cluster_close_like_parents(struct cluster *c, const char *key, uint64_t at, struct fs_attr *attr)
+{
+	int first_error = 0;
+
+	for (size_t n = strlen(key); n > 0;) { /* even after an error, so that no reply is left for later */
+		const struct fs_op op = parent_op(key, &n, at);
+		struct fs_result res;
+		const int rc = cluster_ask(c, &op, &res);
+
+		if (rc == 0)
+			fs_attr_close_like(attr, &res.attr);
+		else if (first_error == 0)
+			first_error = rc;
+	}
+	return first_error;
+}
+
 int cluster_resolve(struct cluster *c, const char *path, size_t n, struct fs_attr *attr)
 {
 	const struct fs_op op = resolve_op(path, n);

@@ -10,6 +10,11 @@
 int cluster_resolve(struct cluster *c, const char *path, size_t n, struct fs_attr *attr);
 /* Prefetch the result of cluster_resolve(), as cluster_send_ahead() does. */
 void cluster_resolve_ahead(struct cluster *c, const char *path, size_t n);
+/* Narrow `attr` of the directory `key`, so that a copy of it admits only the users that can pass its parents. `at` is
+ * for fs_op.at. Errors: those of cluster_wait(). */
+int cluster_close_like_parents(struct cluster *c, const char *key, uint64_t at,
+                               struct fs_attr *attr);
+void cluster_resolve_parents_ahead(struct cluster *c, const char *key, uint64_t at);
 int cluster_lookup(struct cluster *c, uint64_t dir, struct fs_str name, struct fs_attr *attr);
 /* Get the target of a symbolic link. Errors: those of cluster_wait(). */
 int cluster_read_link(struct cluster *c, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1]);

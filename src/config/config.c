@@ -606,13 +606,21 @@ static int check_tls(struct loader *l)
 	tls->on = *line_of(l, "tls") != 0;
 	if (tls->managed[0] != '\0')
 		return check_managed(l);
-	if (tls->on && tls->ca[0] == '\0')
+	if (!tls->on) {
+		config_tls_load_default(&l->cfg);
+		return 0;
+	}
+	if (strcmp(l->tls_mode, "off") == 0) {
+		*tls = (struct config_tls){.is_off = true};
+		return 0;
+	}
+	if (tls->ca[0] == '\0')
 		return report_line(l, *line_of(l, "tls"), "tls.ca",
 		                   "this key is missing; for example: ca = \"tls/ca.pem\"");
 	tls->optional = strcmp(l->tls_mode, "optional") == 0;
 	if (l->tls_mode[0] != '\0' && !tls->optional && strcmp(l->tls_mode, "required") != 0) {
 		(void)report(l, "tls.mode",
-		             "the TLS mode must be \"required\" or \"optional\", but is \"%s\"",
+		             "the TLS mode must be \"required\", \"optional\" or \"off\", but is \"%s\"",
 		             l->tls_mode);
 		return mention_lookalike(l, l->tls_mode);
 	}

@@ -17,6 +17,7 @@
 struct config_tls {
 	bool on; /* TLS is used: [tls] exists, or an option or $RAFTFS_CA names an authority */
 	bool optional;
+	bool is_off; /* mode = "off": the nodes may serve a network without TLS */
 	/* Not "": the cluster manages the certificate of this host, in this directory
 	 * (src/tls/host_files.h). The next paths then name files in it. */
 	char managed[CONFIG_PATH_MAX];
@@ -53,7 +54,7 @@ struct config {
 	/* How much of the log a node keeps for slow followers, although its store has these changes
 	 * on disk: this many bytes or entries, whichever is less. Defaults: 32 MiB, 100000. */
 	uint64_t keep_bytes, keep_entries;
-	/* Of the files that gRPC creates through this node. Defaults: 0600, CONFIG_NO_ID. */
+	/* Of the files that etcd's API creates through this node. Defaults: 0600, CONFIG_NO_ID. */
 	uint32_t key_mode, key_uid, key_gid;
 	bool allow_suspend, core_dumps; /* default false */
 	struct config_tls tls;
@@ -107,6 +108,17 @@ struct config_tls_given {
  * without an authority. */
 int config_tls_override(struct config *cfg, const struct config_tls_given *given,
                         struct rfs_err *err);
+
+/* Whether any node of the file has another address than loopback. */
+bool config_spans_network(const struct config *cfg);
+/* Get the path of the directory "tls" beside the cluster file. Returns false if it is too long. */
+bool config_tls_default_dir(const struct config *cfg, char dir[CONFIG_PATH_MAX]);
+/* For config_load(): a file without [tls] that spans a network uses the certificates in that directory, if it has any. */
+void config_tls_load_default(struct config *cfg);
+/* Refuse to let `node` serve files on a network without TLS, unless the cluster file asks for that. Error:
+ * RFS_ECONFIG. */
+int config_tls_check_node(const struct config *cfg, const struct config_node *node,
+                          struct rfs_err *err);
 
 /* For config_load(): set the TLS files and add the nodes that follow from cfg->tls.managed. */
 int config_tls_load_managed(struct config *cfg, struct rfs_err *err);

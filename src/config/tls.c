@@ -6,7 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+#include "../base/network/listen.h"
 #include "../tls/host_files.h"
+#include "page_address.h"
+#include "paths.h"
 
 #define ID_MARK "{id}"
 
@@ -69,6 +73,51 @@ int config_tls_load_managed(struct config *cfg, struct rfs_err *err)
 	               : rfs_err_set(err, RFS_ECONFIG,
 	                             "%s: no host in this list of the cluster's hosts runs a node",
 	                             tls->managed);
+}
+
+bool config_spans_network(const struct config *cfg)
+{
+	for (const struct config_node *n = cfg->nodes; n < cfg->nodes + cfg->n_nodes; n++)
+		if (!config_host_is_loopback(config_listen_host(n)))
+			return true;
+	return false;
+}
+
+bool config_tls_default_dir(const struct config *cfg, char dir[CONFIG_PATH_MAX])
+{
+	return config_path_as_written(cfg->path, "tls", dir);
+}
+
+void config_tls_load_default(struct config *cfg)
+{
+	struct config_tls t = {.on = true};
+
+	/* A directory that this user may not enter counts too, so that the error names it. */
+	if (config_spans_network(cfg) && config_path_as_written(cfg->path, "tls/ca.pem", t.ca) &&
+	    (access(t.ca, F_OK) == 0 || errno == EACCES) &&
+	    config_path_as_written(cfg->path, "tls/node-" ID_MARK ".pem", t.cert) &&
+	    config_path_as_written(cfg->path, "tls/node-" ID_MARK ".key", t.key) &&
+	    config_path_as_written(cfg->path, "tls/client-main.pem", t.client_cert) &&
+	    config_path_as_written(cfg->path, "tls/client-main.key", t.client_key))
+		cfg->tls = t;
+}
+
+int config_tls_check_node(const struct config *cfg, const struct config_node *node,
+                          struct rfs_err *err)
+{
+	const char *host = config_listen_host(node);
+
+	if (cfg->tls.on || cfg->tls.is_off)
+		return 0;
+	if (host[0] == '\0' || listen_is_loopback(host))
+		host = node->api_port != 0 ? node->api_host : "";
+	if (host[0] == '\0' || listen_is_loopback(host))
+		return 0;
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "without TLS, anyone who reaches %s could read and change all files. Create "
+	                   "certificates with 'raftctl cert init', or use 'raftctl init' instead of a "
+	                   "cluster file. For an open cluster, set mode = \"off\" under [tls] in %s",
+	                   host, cfg->path);
 }
 
 int config_tls_override(struct config *cfg, const struct config_tls_given *given,

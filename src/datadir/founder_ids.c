@@ -5,6 +5,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
 #include "../raft/raft.h"
@@ -50,6 +53,31 @@ int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err 
 	for (size_t i = 0; i < cfg->n_nodes; i++)
 		(void)fprintf(f, "%" PRIu64 "\n", cfg->nodes[i].id);
 	return fsdir_finish_file(f, temporary, path, 0, err);
+}
+
+int founder_ids_prepare(const char *dir, const struct config *cfg, struct rfs_err *err)
+{
+	char existing[PATH_MAX], above[PATH_MAX];
+	struct stat st = {};
+	int rc;
+
+	if (datadir_has(dir, DATADIR_LOG) || datadir_has(dir, DATADIR_STORE))
+		return rfs_err_set(err, RFS_EIDENTITY,
+		                   "%s already has the data of a node, so it needs no --bootstrap",
+		                   dir);
+	(void)snprintf(existing, sizeof(existing), "%s", dir);
+	while (stat(existing, &st) != 0 && fsdir_parent(existing, above) == 0 &&
+	       strcmp(above, existing) != 0)
+		memcpy(existing, above, sizeof(existing));
+	/* The service's user must be able to use the directory. Both calls change nothing for other users than root. */
+	(void)setfsgid(st.st_gid);
+	(void)setfsuid(st.st_uid);
+	rc = fsdir_make(dir, err);
+	if (rc == 0)
+		rc = founder_ids_write(dir, cfg, err);
+	(void)setfsuid(geteuid());
+	(void)setfsgid(getegid());
+	return rc;
 }
 
 raft_id founder_ids_to_conf(const struct founder_ids *founders, const struct config *cfg,

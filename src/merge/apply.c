@@ -22,9 +22,9 @@ static int leave_groups(const struct merge *m)
 		const struct merge_access *a = &m->access[i];
 
 		if (a->kind == MERGE_LEAVE_GROUP)
-			access_change_put(&changes,
-			                  &(struct access_change){ACCESS_LEAVE,
-			                                          {a->subject, a->name, a->group}});
+			access_change_put(&changes, &(struct access_change){ACCESS_LEAVE,
+			                                                    {a->subject, a->name,
+			                                                     .group = a->group}});
 	}
 	if (changes.len > 0)
 		rc = merge_ask(&m->cluster,

@@ -177,9 +177,10 @@ static enum access_level effective_level(const struct access_table *t, const str
 {
 	size_t n;
 	const struct access_member *groups = access_find_groups(t, subject, &n);
-	enum access_level level = MAX(level_of(dir, subject),
-	                              level_of(dir, access_id_of_name(FS_STR(ACCESS_EVERYONE))));
+	enum access_level level = level_of(dir, subject);
 
+	if (!access_is_outsider(t, subject))
+		level = MAX(level, level_of(dir, access_id_of_name(FS_STR(ACCESS_EVERYONE))));
 	for (size_t i = 0; i < n; i++)
 		level = MAX(level, level_of(dir, access_id_of_name(groups[i].group)));
 	return level;

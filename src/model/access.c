@@ -20,7 +20,7 @@ struct numbered_dir {
 struct access_index {
 	struct buf bytes; /* the encoded table; all names point into it */
 	struct numbered_dir *by_ino, *by_zone;
-	size_t n_zones;
+	size_t n_zones, shown_len;
 	bool is_restricted, has_history_modes;
 };
 
@@ -46,6 +46,21 @@ uint64_t access_id_of_key(const char *public_key)
 bool access_id_is_key(uint64_t id)
 {
 	return (id & KEY_BIT) != 0;
+}
+
+uint64_t access_id_of_service(struct fs_str name)
+{
+	return XXH3_64bits(name.p, name.len) >> 3 | KEY_BIT >> 2;
+}
+
+bool access_id_is_service(uint64_t id)
+{
+	return id >> 61 == 1;
+}
+
+bool access_id_is_cert(uint64_t id)
+{
+	return access_id_is_key(id) || access_id_is_service(id);
 }
 
 /* ---- the order of the lists ---- */
@@ -175,15 +190,79 @@ const struct access_member *access_find_groups(const struct access_table *t, uin
 	return *n > 0 ? &t->members[low] : NULL;
 }
 
-bool access_includes(const struct access_table *t, uint64_t subject, uint64_t id)
+bool access_is_outsider(const struct access_table *t, uint64_t id)
 {
-	size_t n;
-	const struct access_member *groups = access_find_groups(t, id, &n);
+	const struct access_member wanted = {id, .group = FS_STR(ACCESS_OUTSIDERS)};
 
+	if (access_id_is_service(id))
+		return true;
+	return t->n_outsiders > 0 && bsearch(&wanted, t->members + t->n_members, t->n_outsiders,
+	                                     sizeof(wanted), compare_members) != NULL;
+}
+
+bool access_includes_outsider(const struct access_table *t, uint64_t subject)
+{
+	for (const struct access_member *m = t->members; m < t->members + t->n_members; m++)
+		if (access_id_of_name(m->group) == subject && access_is_outsider(t, m->id))
+			return true;
+	return access_is_outsider(t, subject);
+}
+
+uint64_t access_included_since(const struct access_table *t, uint64_t subject, uint64_t id)
+{
+	const struct access_member *groups;
+	size_t n;
+
+	if (subject == id)
+		return 0;
+	if (subject == access_id_of_name(FS_STR(ACCESS_EVERYONE)))
+		return access_is_outsider(t, id) ? ACCESS_NOW : 0;
+	groups = access_find_groups(t, id, &n);
 	for (size_t i = 0; i < n; i++)
 		if (access_id_of_name(groups[i].group) == subject)
-			return true;
-	return subject == id || subject == access_id_of_name(FS_STR(ACCESS_EVERYONE));
+			return groups[i].since;
+	return ACCESS_NOW;
+}
+
+bool access_includes(const struct access_table *t, uint64_t subject, uint64_t id)
+{
+	return access_included_since(t, subject, id) != ACCESS_NOW;
+}
+
+uint64_t access_readable_since(const struct access_dir *dir, uint64_t subject)
+{
+	const struct access_rule *rule = access_find_rule(dir, subject);
+	uint64_t since;
+
+	if (rule == NULL || rule->level == ACCESS_NONE)
+		return ACCESS_NOW;
+	for (since = rule->since; dir->path.len > rule->path.len; dir = dir->parent)
+		since = max_u64(since, dir->reset_at);
+	return since;
+}
+
+uint64_t access_last_grant(const struct access_table *t, uint64_t id)
+{
+	uint64_t last = t->dirs[0].reset_at;
+
+	for (const struct access_rule *rule = t->rules; rule < t->rules + t->n_rules; rule++) {
+		const uint64_t since =
+		        max_u64(rule->since, access_included_since(t, rule->subject, id));
+
+		if (rule->level != ACCESS_NONE && since != ACCESS_NOW)
+			last = max_u64(last, since);
+	}
+	return last;
+}
+
+bool access_limits(const struct access_table *t, uint64_t id)
+{
+	return access_is_restricted(t) || access_is_outsider(t, id);
+}
+
+struct fs_str access_shown_bytes(const struct access_table *t)
+{
+	return (struct fs_str){(const char *)t->index->bytes.data, (uint32_t)t->index->shown_len};
 }
 
 bool access_mentions(const struct access_table *t, uint64_t id)
@@ -237,13 +316,33 @@ static void put_member(struct buf *b, const struct access_member *m)
 
 static void get_member(struct reader *r, struct access_member *m)
 {
+	m->since = 0;
 	m->id = reader_u64(r);
 	m->name = get_text(r, ACCESS_NAME_BYTES_MAX);
 	m->group = get_text(r, ACCESS_NAME_BYTES_MAX);
 	r->bad |= m->id == 0;
 }
 
-void access_encode(struct access_table *t, struct buf *out)
+/* Nothing is appended if all indexes are 0, as they are before protocol version 10. */
+static void put_times(const struct access_table *t, struct buf *out)
+{
+	const size_t start = out->len;
+
+	buf_put_u32(out, ACCESS_TIMES_MARK);
+	for (size_t i = 0; i < t->n_dirs; i++)
+		buf_put_varint(out, t->dirs[i].reset_at);
+	for (size_t i = 0; i < t->n_rules; i++)
+		buf_put_varint(out, t->rules[i].since);
+	for (size_t i = 0; i < t->n_members; i++)
+		buf_put_varint(out, t->members[i].since);
+	for (size_t at = start + sizeof(uint32_t); at < out->len; at++)
+		if (out->data[at] != 0)
+			return;
+	out->len = start;
+}
+
+/* In `t`, the outsiders count as members. */
+static void put_table(struct access_table *t, struct buf *out)
 {
 	size_t dir = 0;
 
@@ -276,17 +375,31 @@ void access_encode(struct access_table *t, struct buf *out)
 		buf_put_u8(out, (uint8_t)t->dirs[i].history);
 		buf_put_u64(out, t->dirs[i].last_point);
 	}
+	put_times(t, out);
 	if (t->former_bytes.len > 0) {
 		buf_put_u32(out, ACCESS_FORMER_MARK);
 		buf_put(out, t->former_bytes.p, t->former_bytes.len);
 	}
 }
 
+void access_encode(struct access_table *t, struct buf *out)
+{
+	struct access_table whole = *t;
+
+	whole.n_members += t->n_outsiders;
+	if (t->n_outsiders > 0) /* sorting them in `t` would mix the two lists */
+		whole.members = mem_dup(t->members, whole.n_members * sizeof(*t->members));
+	put_table(&whole, out);
+	if (t->n_outsiders > 0)
+		free(whole.members);
+}
+
 static void encode_default(struct buf *out)
 {
 	const struct fs_str everyone = FS_STR(ACCESS_EVERYONE);
 	struct access_dir root = {.path = FS_STR(""), .ino = FS_ROOT_INO};
-	struct access_rule rule = {root.path, access_id_of_name(everyone), everyone, ACCESS_WRITE};
+	struct access_rule rule = {root.path, access_id_of_name(everyone), everyone,
+	                           .level = ACCESS_WRITE};
 
 	access_encode(
 	        &(struct access_table){.dirs = &root, .n_dirs = 1, .rules = &rule, .n_rules = 1},
@@ -342,13 +455,29 @@ static bool get_members(struct reader *r, struct access_table *t)
 	       is_ascending(t->members, t->n_members, sizeof(*t->members), compare_members);
 }
 
-static bool get_history_modes(struct reader *r, struct access_table *t)
+static void get_times(struct reader *r, struct access_table *t)
 {
-	while (reader_left(r) > 0) {
+	for (size_t i = 0; i < t->n_dirs; i++)
+		t->dirs[i].reset_at = reader_varint(r);
+	for (size_t i = 0; i < t->n_rules; i++)
+		t->rules[i].since = reader_varint(r);
+	for (size_t i = 0; i < t->n_members; i++)
+		t->members[i].since = reader_varint(r);
+}
+
+/* Read the optional parts: history modes, times and former zones. */
+static bool get_rest(struct reader *r, struct access_table *t)
+{
+	t->index->shown_len = t->index->bytes.len - reader_left(r);
+	while (reader_left(r) > 0 && !r->bad) {
 		const uint32_t dir = reader_u32(r);
 		uint64_t last_point;
 		uint32_t mode;
 
+		if (dir == ACCESS_TIMES_MARK) {
+			get_times(r, t);
+			continue;
+		}
 		if (dir == ACCESS_FORMER_MARK && reader_left(r) > 0) {
 			t->former_bytes = fs_str_read(r, reader_left(r));
 			break;
@@ -360,8 +489,25 @@ static bool get_history_modes(struct reader *r, struct access_table *t)
 		t->dirs[dir].history = (enum past_mode)mode;
 		t->dirs[dir].last_point = last_point;
 		t->index->has_history_modes = true;
+		t->index->shown_len = t->index->bytes.len - reader_left(r);
 	}
-	return true;
+	return !r->bad;
+}
+
+static void move_outsiders_to_end(struct access_table *t)
+{
+	struct access_member *outsiders = mem_calloc(t->n_members + 1, sizeof(*outsiders));
+	const size_t n = t->n_members;
+
+	t->n_members = 0;
+	for (size_t i = 0; i < n; i++) {
+		if (fs_str_cmp(t->members[i].group, FS_STR(ACCESS_OUTSIDERS)) == 0)
+			outsiders[t->n_outsiders++] = t->members[i];
+		else
+			t->members[t->n_members++] = t->members[i];
+	}
+	memcpy(t->members + t->n_members, outsiders, t->n_outsiders * sizeof(*outsiders));
+	free(outsiders);
 }
 
 bool access_former_next(struct reader *r, struct access_former *f)
@@ -439,7 +585,7 @@ static bool get_table(struct reader *r, struct access_table *t)
 	t->dirs = mem_calloc(t->n_dirs + 1, sizeof(*t->dirs));
 	t->rules = mem_calloc(t->n_rules + 1, sizeof(*t->rules));
 	t->members = mem_calloc(t->n_members + 1, sizeof(*t->members));
-	return get_dirs(r, t) && get_rules(r, t) && get_members(r, t) && get_history_modes(r, t);
+	return get_dirs(r, t) && get_rules(r, t) && get_members(r, t) && get_rest(r, t);
 }
 
 struct access_table *access_decode(const void *p, size_t n)
@@ -457,6 +603,7 @@ struct access_table *access_decode(const void *p, size_t n)
 		access_free(t);
 		return NULL;
 	}
+	move_outsiders_to_end(t);
 	return t;
 }
 

@@ -18,6 +18,9 @@
 #define ACCESS_TABLE_BYTES_MAX (2u << 20)
 #define ACCESS_NAME_BYTES_MAX  63u /* the longest name of a group or a certificate */
 #define ACCESS_EVERYONE        "everyone"
+/* The members of this group, the *outsiders*, get nothing from the rules for everyone. No user can type the name. */
+#define ACCESS_OUTSIDERS "!everyone"
+#define ACCESS_NOW       UINT64_MAX /* a log index after all others */
 
 /* A directory tree with more inodes cannot become a zone. */
 #define ACCESS_NEW_ZONE_INODES_MAX 50000u
@@ -53,6 +56,12 @@ uint64_t access_id_of_name(struct fs_str name);
  * name, because a host chooses its own name. */
 uint64_t access_id_of_key(const char *public_key);
 bool access_id_is_key(uint64_t id);
+/* Returns the id of a certificate from `cert create` in a cluster without a roster. The id itself makes it an outsider,
+ * because the certificate stays valid if an older table is restored. */
+uint64_t access_id_of_service(struct fs_str name);
+bool access_id_is_service(uint64_t id);
+/* Whether the id cannot be that of a group. */
+bool access_id_is_cert(uint64_t id);
 
 /* ---- the table ---- */
 
@@ -61,6 +70,7 @@ struct access_rule {
 	uint64_t subject;
 	struct fs_str name; /* the name of the certificate or group, for display only */
 	enum access_level level;
+	uint64_t since; /* the log index from which the subject may read here; 0: it always could */
 };
 
 /* A directory that the access table lists: the root, a directory with rules or its own history mode, or an ancestor of
@@ -75,6 +85,9 @@ struct access_dir {
 	/* Used if `history` is PAST_OFF: the log index of the last history point that still contains this directory's
 	 * files; 0: none. */
 	uint64_t last_point;
+	/* The log index of the last `access reset` that has opened this directory, or 0. Inherited rules count only
+	 * from then on. The root inherits nothing, and has the index of the last such reset anywhere. */
+	uint64_t reset_at;
 	/* The following members are set only by access_decode(). */
 	const struct access_dir *parent; /* NULL: this is the root */
 	const struct access_rule *rules;
@@ -84,10 +97,13 @@ struct access_dir {
 struct access_member {
 	uint64_t id;
 	struct fs_str name, group;
+	uint64_t since; /* the log index at which it has joined; 0: not known */
 };
 
 /* In an encoded table, this marker begins the list of removed or moved zones (struct access_former). */
 #define ACCESS_FORMER_MARK UINT32_MAX
+/* This marker begins the log indexes of grants: `since` and `reset_at`. */
+#define ACCESS_TIMES_MARK (UINT32_MAX - 1)
 
 /* A *former zone*: a subtree with its own access rules that was removed, or was moved out of the zone around it. The
  * table keeps the zone's access levels, because the history still has its files. access_former.h writes the list of
@@ -122,6 +138,7 @@ struct access_table {
 	struct access_rule *rules;
 	struct access_member *members;
 	size_t n_dirs, n_rules, n_members;
+	size_t n_outsiders; /* so many members of ACCESS_OUTSIDERS follow the others in `members` */
 	/* The encoded list of struct access_former. It is never sent to clients. */
 	struct fs_str former_bytes;
 	/* The following members are set only by access_decode(). */
@@ -137,6 +154,8 @@ struct access_table *access_decode(const void *p, size_t n);
 void access_free(struct access_table *t);
 /* Sort the lists of `t`, and append the table to `out`. The directory of each rule must be listed. */
 void access_encode(struct access_table *t, struct buf *out);
+/* The part of a decoded table that an admin's client gets. It lacks the times of grants and the former zones. */
+struct fs_str access_shown_bytes(const struct access_table *t);
 
 /* ---- lookups in a decoded table. Those that return a pointer return NULL if they find nothing. ---- */
 
@@ -157,9 +176,20 @@ const struct access_member *access_find_groups(const struct access_table *t, uin
 /* Whether the rules for `subject` apply to the certificate `id`: the subject is that certificate, one of its groups, or
  * everyone. */
 bool access_includes(const struct access_table *t, uint64_t subject, uint64_t id);
+/* The log index from which they apply to it, or ACCESS_NOW if they do not. */
+uint64_t access_included_since(const struct access_table *t, uint64_t subject, uint64_t id);
+/* The log index from which `subject` may read in `dir`, or ACCESS_NOW if it may not. */
+uint64_t access_readable_since(const struct access_dir *dir, uint64_t subject);
+/* The log index of the latest change that may have let the certificate `id` read more, or 0. */
+uint64_t access_last_grant(const struct access_table *t, uint64_t id);
+bool access_is_outsider(const struct access_table *t, uint64_t id);
+/* Whether `subject` is an outsider, or a group with such a member. */
+bool access_includes_outsider(const struct access_table *t, uint64_t subject);
+/* Whether there is any directory in which the certificate `id` may not write, now or in the history. */
+bool access_limits(const struct access_table *t, uint64_t id);
 /* Whether a rule or a group names the certificate `id`. */
 bool access_mentions(const struct access_table *t, uint64_t id);
-/* Whether the access rules restrict anyone: there is a directory in which not everyone may write, or the history has a
+/* Whether the access rules restrict even those who are no outsiders: there is a directory in which not everyone may write, or the history has a
  * removed directory with stricter rules than its parent. */
 bool access_is_restricted(const struct access_table *t);
 /* Whether any directory has its own setting for what the history keeps (enum past_mode). */

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #define UNKNOWN_ZONE UINT64_MAX
+#define HAS_SINCE    0x80u /* in the byte of a level: the log index of its grant follows */
 
 /* ---- levels ---- */
 
@@ -13,63 +14,102 @@ void access_levels_put(struct buf *b, const struct access_dir *dir)
 	for (const struct access_dir *at = dir; at != NULL; at = at->parent) {
 		for (size_t i = 0; i < at->n_rules; i++) {
 			const struct access_rule *rule = &at->rules[i];
+			const uint64_t since = access_readable_since(dir, rule->subject);
 
 			if (rule->level == ACCESS_NONE ||
 			    access_find_rule(dir, rule->subject) != rule)
 				continue;
 			buf_put_u64(b, rule->subject);
-			buf_put_u8(b, (uint8_t)rule->level);
+			buf_put_u8(b, (uint8_t)(rule->level | (since != 0 ? HAS_SINCE : 0)));
+			if (since != 0)
+				buf_put_varint(b, since);
 		}
 	}
 }
 
-/* Returns the highest level that the list gives to everyone, to `id`, or to one of its groups in `t`. If `t` is NULL,
- * groups do not count. */
-enum access_level access_levels_get(const struct access_table *t, struct fs_str levels, uint64_t id)
+struct listed_level {
+	uint64_t subject, since;
+	enum access_level level;
+};
+
+static bool next_level(struct reader *r, struct listed_level *l)
 {
-	const uint64_t everyone = access_id_of_name(FS_STR(ACCESS_EVERYONE));
+	uint32_t byte;
+
+	if (reader_left(r) == 0)
+		return false;
+	l->subject = reader_u64(r);
+	byte = reader_u8(r);
+	l->level = (enum access_level)(byte & ~HAS_SINCE);
+	l->since = (byte & HAS_SINCE) != 0 ? reader_varint(r) : 0;
+	return !r->bad;
+}
+
+enum access_level access_levels_get(const struct access_table *t, struct fs_str levels, uint64_t id,
+                                    uint64_t before)
+{
 	struct reader r = reader_of(levels.p, levels.len);
 	enum access_level highest = ACCESS_NONE;
 
-	while (reader_left(&r) > 0 && !r.bad) {
-		const uint64_t subject = reader_u64(&r);
-		const enum access_level level = (enum access_level)reader_u8(&r);
-
-		if (level > highest && (subject == id || subject == everyone ||
-		                        (t != NULL && access_includes(t, subject, id))))
-			highest = level;
-	}
+	for (struct listed_level l; next_level(&r, &l);)
+		if (l.level > highest && l.since < before &&
+		    access_included_since(t, l.subject, id) < before)
+			highest = l.level;
 	return highest;
 }
 
-bool access_exceeds_levels(const struct access_dir *dir, struct fs_str levels)
+static enum access_level own_level(struct fs_str levels, uint64_t subject)
+{
+	struct reader r = reader_of(levels.p, levels.len);
+
+	for (struct listed_level l; next_level(&r, &l);)
+		if (l.subject == subject)
+			return l.level;
+	return ACCESS_NONE;
+}
+
+/* The level that `subject` is sure to have by the list `levels`. */
+static enum access_level least_level(const struct access_table *t, struct fs_str levels,
+                                     uint64_t subject)
+{
+	const uint64_t everyone = access_id_of_name(FS_STR(ACCESS_EVERYONE));
+	const enum access_level own = own_level(levels, subject),
+	                        shared = own_level(levels, everyone);
+
+	return shared > own && !access_includes_outsider(t, subject) ? shared : own;
+}
+
+bool access_exceeds_levels(const struct access_table *t, const struct access_dir *dir,
+                           struct fs_str levels)
 {
 	for (const struct access_dir *at = dir; at != NULL; at = at->parent)
 		for (size_t i = 0; i < at->n_rules; i++)
 			if (access_find_rule(dir, at->rules[i].subject)->level >
-			    access_levels_get(NULL, levels, at->rules[i].subject))
+			    least_level(t, levels, at->rules[i].subject))
 				return true;
 	return false;
 }
 
-bool access_exceeds_dir(const struct access_dir *dir, const struct access_dir *other)
+bool access_exceeds_dir(const struct access_table *t, const struct access_dir *dir,
+                        const struct access_dir *other)
 {
 	struct buf levels = {0};
 	bool exceeds;
 
 	access_levels_put(&levels, other);
-	exceeds = access_exceeds_levels(dir, fs_str_of_buf(&levels));
+	exceeds = access_exceeds_levels(t, dir, fs_str_of_buf(&levels));
 	buf_free(&levels);
 	return exceeds;
 }
 
-bool access_closes(const struct access_dir *dir, const struct access_dir *above)
+bool access_closes(const struct access_table *t, const struct access_dir *dir,
+                   const struct access_dir *above)
 {
 	for (const struct access_dir *at = dir; at != above; at = at->parent)
 		for (size_t i = 0; i < at->n_rules; i++)
 			if (at->rules[i].level == ACCESS_NONE)
 				return true;
-	return access_exceeds_dir(above, dir);
+	return access_exceeds_dir(t, above, dir);
 }
 
 /* ---- the list ---- */

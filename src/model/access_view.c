@@ -10,7 +10,7 @@
 
 struct access_view {
 	const struct access_table *t;
-	uint64_t id;
+	uint64_t id, before;
 	uint8_t levels[]; /* the certificate's enum access_level in each of t->dirs */
 };
 
@@ -35,13 +35,19 @@ static void raise_level(struct access_view *v, size_t dir, enum access_level lev
  * because the table lists a parent before its children. */
 static void add_subject(struct access_view *v, uint64_t subject, uint8_t *own)
 {
+	if (access_included_since(v->t, subject, v->id) >= v->before)
+		return;
 	for (size_t i = 0; i < v->t->n_dirs; i++) {
 		const struct access_dir *dir = &v->t->dirs[i];
+		const bool inherits = dir->parent != NULL && dir->reset_at < v->before;
 
-		own[i] = dir->parent != NULL ? own[position_of(v->t, dir->parent)] : ACCESS_NONE;
-		for (size_t k = 0; k < dir->n_rules; k++)
-			if (dir->rules[k].subject == subject)
-				own[i] = (uint8_t)dir->rules[k].level;
+		own[i] = inherits ? own[position_of(v->t, dir->parent)] : ACCESS_NONE;
+		for (size_t k = 0; k < dir->n_rules; k++) {
+			const struct access_rule *r = &dir->rules[k];
+
+			if (r->subject == subject)
+				own[i] = (uint8_t)(r->since < v->before ? r->level : ACCESS_NONE);
+		}
 		raise_level(v, i, (enum access_level)own[i]);
 	}
 }
@@ -63,6 +69,11 @@ static void add_ways(struct access_view *v)
 
 struct access_view *access_view_new(const struct access_table *t, uint64_t id)
 {
+	return access_view_before(t, id, ACCESS_NOW);
+}
+
+struct access_view *access_view_before(const struct access_table *t, uint64_t id, uint64_t before)
+{
 	struct access_view *v = mem_zalloc(sizeof(*v) + t->n_dirs);
 	uint8_t *own = mem_zalloc(t->n_dirs);
 	size_t n_groups;
@@ -70,6 +81,7 @@ struct access_view *access_view_new(const struct access_table *t, uint64_t id)
 
 	v->t = t;
 	v->id = id;
+	v->before = before;
 	add_subject(v, access_id_of_name(FS_STR(ACCESS_EVERYONE)), own);
 	add_subject(v, id, own);
 	for (size_t i = 0; i < n_groups; i++)
@@ -118,6 +130,11 @@ enum access_level access_level_of_key(const struct access_view *v, struct fs_str
 	return level_inside(v, access_find_path(v->t, etcd_directory_of(path), &is_exact));
 }
 
+static enum access_level level_in_former(const struct access_view *v, const struct access_former *f)
+{
+	return access_levels_get(v->t, f->levels, v->id, v->before);
+}
+
 static enum access_level level_of_nameless(const struct access_view *v,
                                            const struct access_dir *top, uint64_t last_zone)
 {
@@ -135,7 +152,7 @@ static enum access_level level_of_nameless(const struct access_view *v,
 		if (f->zone > last_zone && f->is_closed &&
 		    (f->home == NULL || f->home == top ||
 		     access_path_is_below(f->home->path, top->path)))
-			level = lower_level(level, access_levels_get(v->t, f->levels, v->id));
+			level = lower_level(level, level_in_former(v, f));
 	}
 	return level;
 }
@@ -150,7 +167,7 @@ static enum access_level level_in_ended_zone(const struct access_view *v,
 
 	if (f == NULL || f->home == NULL)
 		return ACCESS_NONE;
-	return lower_level(access_levels_get(v->t, f->levels, v->id),
+	return lower_level(level_in_former(v, f),
 	                   level_of_nameless(v, f->home, n->is_nameless ? n->last_zone : n->zone));
 }
 
@@ -165,7 +182,7 @@ bool access_closed_zone_has_left(const struct access_view *v, uint64_t zone, str
 		return level_inside(v, dir) < ACCESS_READ && dir->parent != NULL &&
 		       !access_path_is_below(etcd_path_of(path), dir->path);
 	f = access_find_former(v->t, zone);
-	return f != NULL && f->is_closed && access_levels_get(v->t, f->levels, v->id) < ACCESS_READ;
+	return f != NULL && f->is_closed && level_in_former(v, f) < ACCESS_READ;
 }
 
 enum access_level access_level_of_inode(const struct access_view *v, const struct access_inode *n)
@@ -236,6 +253,17 @@ enum access_level access_level_of_range(const struct access_view *v, const struc
 
 /* ---- a certificate's part of the table ---- */
 
+/* Clients of release 1.3.0 cannot decode them, and no client needs them. */
+static void clear_times(struct access_table *t)
+{
+	for (size_t i = 0; i < t->n_dirs; i++)
+		t->dirs[i].reset_at = 0;
+	for (size_t i = 0; i < t->n_rules; i++)
+		t->rules[i].since = 0;
+	for (size_t i = 0; i < t->n_members; i++)
+		t->members[i].since = 0;
+}
+
 void access_view_encode(const struct access_view *v, struct buf *out)
 {
 	const struct access_table *t = v->t;
@@ -256,6 +284,7 @@ void access_view_encode(const struct access_view *v, struct buf *out)
 			if (access_includes(t, dir->rules[k].subject, v->id))
 				part.rules[part.n_rules++] = dir->rules[k];
 	}
+	clear_times(&part);
 	access_encode(&part, out);
 	free(part.dirs);
 	free(part.rules);

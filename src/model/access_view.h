@@ -10,6 +10,8 @@ struct access_view;
 
 /* Compute the access levels of the certificate `id`. The result borrows `t`. The caller frees it with free(). */
 struct access_view *access_view_new(const struct access_table *t, uint64_t id);
+/* The same, but only with the access that it has had since before the log index `before`. */
+struct access_view *access_view_before(const struct access_table *t, uint64_t id, uint64_t before);
 
 enum access_level access_level_of_dir(const struct access_view *v, const struct access_dir *dir);
 /* Returns the caller's access level for `path`, whether a file exists there or not. */

@@ -3,6 +3,7 @@
 #include "acl.h"
 
 #include <errno.h>
+#include <sys/stat.h>
 #include "../base/check.h"
 
 #define VERSION     2u
@@ -156,4 +157,19 @@ bool acl_inherit(struct acl *a, uint32_t *mode)
 	*mode &= ~0777u | classes_mode(&c);
 	set_classes(&c, *mode);
 	return c.minimal;
+}
+
+uint64_t acl_limits(const struct acl *a)
+{
+	uint64_t limits = FS_ACL_EXISTS;
+
+	for (const struct acl_entry *e = a->entries; e < a->entries + a->n; e++) {
+		const uint64_t withheld = ~e->perm & S_IRWXO;
+
+		if (e->tag == ACL_GROUP_OBJ || e->tag == ACL_USER) /* that user may be in the group */
+			limits |= withheld << 3;
+		if (e->tag == ACL_USER || e->tag == ACL_GROUP)
+			limits |= FS_ACL_NAMES | withheld;
+	}
+	return limits;
 }

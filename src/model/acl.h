@@ -19,6 +19,7 @@
 #include <stdint.h>
 #include "../base/buf.h"
 #include "op.h"
+#include "result.h"
 
 #define ACL_XATTR_ACCESS  "system.posix_acl_access"
 #define ACL_XATTR_DEFAULT "system.posix_acl_default"
@@ -66,6 +67,9 @@ void acl_put(struct buf *b, const struct acl *a);
 /* Set the permissions in `mode` to those of an access control list. Returns whether the list is
  * minimal. */
 bool acl_set_mode(const struct acl *a, uint32_t *mode);
+
+/* Returns fs_attr.acl_limits for an access list. It does not depend on the entries that chmod(2) changes. */
+uint64_t acl_limits(const struct acl *a);
 
 /* For chmod(2): set the entries for owner, group (MASK, if there is one) and others from `mode`. */
 void acl_chmod(struct acl *a, uint32_t mode);

@@ -173,7 +173,8 @@ enum fs_op_kind {
 	 * for the next request as bytes. */
 	FS_OP_PAST_DESTROY = 41,
 	/* Remove the values from all stored replies. At the end, each node begins to remove everything from
-	 * its disk that is not in the present records. The cursor is as for PAST_DESTROY. */
+	 * its disk that is not in the present records. The cursor is as for PAST_DESTROY. The store remembers
+	 * destroy.key_hash, unless that is 0. With FS_F_MUST_EXIST, it returns -ENOENT if that hash is new. */
 	FS_OP_SCRUB = 42,
 	/* Bring files of the past back, atomically: txn.steps are those of restore.h. Returns their
 	 * number or, on error, the number of the failed step, counted from 1. -ESTALE: there is no such
@@ -599,6 +600,7 @@ struct fs_op {
 		struct fs_str name;
 		uint64_t upto;
 		struct past_cursor cursor;
+		uint64_t key_hash;
 	} destroy;
 	struct { /* for ETCD_CHANGE ETCD_READ ETCD_COMPACT: the steps are encoded as in etcd.h */
 		const void *steps;

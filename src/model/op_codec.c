@@ -60,7 +60,7 @@ static const struct field fields[] = {
 	[120] = FIELD_DATA(past.images, past.images_len),
 	[121] = FIELD_STR(fence),
 	[122] = FIELD(emptying.flags), FIELD(emptying.version), FIELD(emptying.size),
-	[125] = FIELD(emptying.mtime_ns),
+	[125] = FIELD(emptying.mtime_ns), FIELD(destroy.key_hash),
 };
 #undef STRUCT
 /* clang-format on */
@@ -71,10 +71,10 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {FS_VERSION_1_3, FS_F_END - 1, 121},
-        {FS_VERSION_2_0, 0, 126},
+        {FS_VERSION_2_0, 0, 127},
         {FS_VERSION_TEST, FS_F_TEST, sizeof(fields) / sizeof(fields[0])},
 };
-_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 126,
+_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 127,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

@@ -388,8 +388,9 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	        NUMBER(destroy.cursor.second)))
 	OP(FS_OP_SCRUB, "scrub", FS_VERSION_1_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES | FS_TIDIES,
-	   0,
-	   ARGS(destroy, NUMBER(destroy.cursor.first), NUMBER(destroy.cursor.second)))
+	   FS_F_MUST_EXIST,
+	   ARGS(destroy, NUMBER(destroy.cursor.first), NUMBER(destroy.cursor.second),
+	        NUMBER(destroy.key_hash)))
 	OP(FS_OP_PAST_TRACE, "history-trace", FS_VERSION_1_3, FS_BY_ANYONE, FS_RIGHT_ADMIN,
 	   FS_NEVER_STALE,
 	   0,

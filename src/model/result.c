@@ -43,6 +43,44 @@ struct stat fs_stat_of(const struct fs_attr *a)
 	};
 }
 
+uint32_t fs_attr_plain_mode(const struct fs_attr *a)
+{
+	uint32_t withheld = a->acl_limits & (S_IRWXG | S_IRWXO);
+
+	if ((a->acl_limits & FS_ACL_NAMES) != 0)
+		withheld |= ~a->mode >> 3 & S_IRWXO;
+	return a->mode & ~withheld;
+}
+
+void fs_attr_close_like(struct fs_attr *a, const struct fs_attr *parent)
+{
+	const uint32_t passes = fs_attr_plain_mode(parent), mode = fs_attr_plain_mode(a);
+	const uint32_t others = mode & S_IRWXO;
+	uint32_t owner = mode & S_IRWXU, group = 0;
+
+	if ((passes & S_IXGRP) != 0 && (passes & S_IXOTH) != 0)
+		return;
+	if ((passes & S_IXGRP) != 0) {
+		group = mode & S_IRWXG;
+		if (a->gid != parent->gid) /* its members may be in the old group, or not */
+			group &= others << 3;
+		a->gid = parent->gid;
+	}
+	if (a->uid == 0 && parent->uid != 0 && others != 0) { /* root needs no permission */
+		owner = others << 6;
+		a->uid = parent->uid;
+	}
+	a->mode = (mode & ~(uint32_t)ACCESSPERMS) | owner | group;
+	a->acl_limits = 0;
+}
+
+#define ACL_LIMITS_SHIFT 48
+
+static bool is_device(const struct fs_attr *a)
+{
+	return S_ISCHR(a->mode) || S_ISBLK(a->mode);
+}
+
 void fs_attr_put(struct buf *b, const struct fs_attr *a)
 {
 	size_t start = b->len;
@@ -51,7 +89,8 @@ void fs_attr_put(struct buf *b, const struct fs_attr *a)
 	buf_put_u64(b, a->version);
 	buf_put_u64(b, a->size);
 	buf_put_u64(b, a->blocks);
-	buf_put_u64(b, a->rdev);
+	/* Only a device has a number, so other files use that field for the limits. Release 1.3.0 ignores it. */
+	buf_put_u64(b, is_device(a) ? a->rdev : a->rdev | a->acl_limits << ACL_LIMITS_SHIFT);
 	buf_put_u32(b, a->mode);
 	buf_put_u32(b, a->nlink);
 	buf_put_u32(b, a->uid);
@@ -81,6 +120,8 @@ void fs_attr_get(struct reader *r, struct fs_attr *a)
 	a->ctime_ns = (int64_t)reader_u64(r);
 	a->owner = reader_u64(r);
 	a->ttl_s = reader_u64(r);
+	a->acl_limits = is_device(a) ? 0 : a->rdev >> ACL_LIMITS_SHIFT;
+	a->rdev ^= a->acl_limits << ACL_LIMITS_SHIFT;
 }
 
 uint64_t fs_name_cookie(struct fs_str name)

@@ -22,7 +22,24 @@ struct fs_attr {
 	 * caller's role allow less than ACCESS_WRITE. Otherwise 0. Set only in the reply to a read, and in the
 	 * attributes that the leader sends for caching. */
 	uint64_t limit;
+	/* What the file's access control list withholds: FS_ACL_* and permission bits. See fs_attr_plain_mode(). The
+	 * store computes it when it reads the inode. 0: the file has no list. */
+	uint64_t acl_limits;
 };
+
+#define FS_ACL_EXISTS 0x100u
+#define FS_ACL_NAMES  0x200u /* the list names users or groups, to which its mask applies */
+
+/* Returns the mode that gives no user more than the file's access control list does, where that is not enforced. The group
+ * bits of a->mode are the list's mask instead. */
+uint32_t fs_attr_plain_mode(const struct fs_attr *a);
+/* Narrow the mode and owner of `a`, so that it admits only the users that can also pass the directory `parent`. */
+void fs_attr_close_like(struct fs_attr *a, const struct fs_attr *parent);
+
+/* A cluster's id tells it from another one of the same name, and survives a restore. It is the date of its founding in
+ * ns, or one of these. */
+#define FS_CLUSTER_OLD   1u /* it was founded before protocol version 10 */
+#define FS_CLUSTER_EMPTY 2u /* the node has applied no command yet */
 
 struct stat fs_stat_of(const struct fs_attr *a);
 /* Nanoseconds since the epoch. Times before 1678 or after 2262 become the nearest possible time. */

@@ -1,6 +1,7 @@
 /* Decides whether a node starts with the founders of its cluster (src/datadir/founder_ids.h) as its
  * first configuration, and compares the members with cluster.toml. */
 #include "../base/log.h"
+#include "../base/network/listen.h"
 #include "../base/shell_line.h"
 #include "../datadir/founder_ids.h"
 #include "../tls/managed.h"
@@ -33,6 +34,26 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err)
 		                   "%s: a witness needs two nodes with data beside it",
 		                   n->config.path);
 	return 0;
+}
+
+/* An empty directory may be the mount point of a missing disk. Two such nodes would found a second cluster. */
+int founders_check_start(const struct node *n, struct rfs_err *err)
+{
+	const char *dir = n->dir.path;
+	bool is_on_network = false;
+
+	if (n->has_roster || n->dir.joins || datadir_has(dir, DATADIR_LOG) ||
+	    datadir_has(dir, DATADIR_FOUNDERS))
+		return 0;
+	for (size_t i = 0; i < n->config.n_nodes && !is_on_network; i++)
+		is_on_network = !listen_is_loopback(config_listen_host(&n->config.nodes[i]));
+	if (!is_on_network)
+		return 0;
+	return rfs_err_set(err, RFS_EIDENTITY,
+	                   "%s has no data. If its disk is not mounted, mount it. If the data is lost, "
+	                   "start raftd once with --rebuild. For a new cluster, first run raftd once "
+	                   "with --bootstrap, or use 'raftctl init' instead of a cluster file",
+	                   dir);
 }
 
 int founders_check(const struct node *n, struct rfs_err *err)

@@ -428,12 +428,16 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	    !datadir_has(n->dir.path, DATADIR_LOG))
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu", n->config.path,
 		                 ull(n->id));
+	if (rc == 0)
+		rc = own_address_check_given(n, opts, err);
 	if (rc == 0 && opts->data_dir == NULL)
 		rc = settle_placement(n, err);
 	if (rc == 0)
 		rc = node_share_files(n, err);
 	if (rc == 0)
 		rc = datadir_open(&n->dir, err);
+	if (rc == 0)
+		rc = founders_check_start(n, err);
 	if (rc == 0)
 		rc = check_witness(n, err);
 	if (rc == 0)

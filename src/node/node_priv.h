@@ -186,11 +186,16 @@ struct replica_shell node_shell(struct node *n);
 /* Get the members that the cluster was founded with; none if this node was or must be added later.
  * Errors: RFS_ECONFIG, RFS_ECORRUPT, -errno. */
 int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err);
+/* Refuse to found a cluster on a network without `raftd --bootstrap`. Call this before the log is opened. Error:
+ * RFS_EIDENTITY. */
+int founders_check_start(const struct node *n, struct rfs_err *err);
 /* Warn about nodes in cluster.toml that are not members. Call this after the log was read, as it
  * has the latest configuration. Error: RFS_ECONFIG: a member has no address. */
 int founders_check(const struct node *n, struct rfs_err *err);
 
 /* own_address.c */
+/* config_tls_check_node() for the addresses that are known before the data directory is touched. */
+int own_address_check_given(const struct node *n, const struct node_opts *opts, struct rfs_err *err);
 /* Set n->self: see `listen`, `advertise`, `metrics` and `api` in struct node_opts. Errors: RFS_ECONFIG, and those
  * of listen_probe(). */
 int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err);

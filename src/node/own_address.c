@@ -111,6 +111,20 @@ static int choose_addresses(struct node *n, const struct node_opts *opts, struct
 	return 0;
 }
 
+int own_address_check_given(const struct node *n, const struct node_opts *opts, struct rfs_err *err)
+{
+	const struct config_node *listed = config_node_by_id(&n->config, n->id);
+	struct config_node self = listed != NULL ? *listed : (struct config_node){};
+
+	if (n->tls != NULL)
+		return 0;
+	if (opts->listen != NULL && config_parse_listen(opts->listen, self.host, &self.port) == 0)
+		self.listen_port = 0;
+	if (opts->api != NULL)
+		(void)config_parse_listen(opts->api, self.api_host, &self.api_port);
+	return config_tls_check_node(&n->config, &self, err);
+}
+
 int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err)
 {
 	char address[CONFIG_ENDPOINT_BYTES];
@@ -119,7 +133,8 @@ int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_er
 	const char *host;
 	int rc;
 
-	if (choose_addresses(n, opts, err) != 0)
+	if (choose_addresses(n, opts, err) != 0 ||
+	    (n->tls == NULL && config_tls_check_node(&n->config, self, err) != 0))
 		return err->code;
 	host = config_listen_host(self);
 	config_format_endpoint(self->host, self->port, address, sizeof(address));

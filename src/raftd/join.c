@@ -112,6 +112,8 @@ static int write_cluster_file(const struct wire_status *st, const struct config_
 	if (tls->on)
 		(void)fprintf(f, "\n[tls]\nca = '%s'\ncert = '%s'\nkey = '%s'\n", tls->ca,
 		              tls->cert, tls->key);
+	else if (tls->is_off)
+		(void)fprintf(f, "\n[tls]\nmode = \"off\"\n");
 	return fsdir_finish_file(f, temporary, path, 0, err);
 }
 
@@ -153,6 +155,8 @@ int join_config(struct config *cfg, const char *endpoint, raft_id id, const char
 	ask_until_answered(&a, &opts.nodes[0], endpoint);
 	asker_close(&a);
 	tls_context_free(opts.tls);
+	/* A node that has answered on a network without TLS belongs to a cluster that was opened on purpose. */
+	cfg->tls.is_off = !listen_is_loopback(opts.nodes[0].host);
 	rc = write_cluster_file(&a.status, &cfg->tls, path, err);
 	return rc == 0 ? config_load(cfg, path, err) : rc;
 }

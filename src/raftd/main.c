@@ -17,6 +17,7 @@
 #include "../config/address_options.h"
 #include "../config/config.h"
 #include "../config/path_expand.h"
+#include "../datadir/founder_ids.h"
 #include "../datadir/paths.h"
 #include "../datadir/placement.h"
 #include "../datadir/recover.h"
@@ -26,6 +27,7 @@
 #include "join.h"
 
 #define PRIORITY (-10) /* a nice value */
+#define DATA_DIR_BYTES (CONFIG_PATH_MAX + 32)
 #define PROBE_MS 250u  /* how often to look for a missing address */
 
 enum { EXIT_DONE = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4 };
@@ -56,7 +58,7 @@ struct args {
 	const char *data_dir;
 	const char *join, *listen, *advertise, *metrics, *api;
 	const char *ca, *cert, *key;
-	bool rebuild, is_witness, only_checks;
+	bool bootstrap, rebuild, is_witness, only_checks;
 	raft_id id;
 };
 
@@ -83,6 +85,8 @@ static const char usage_text[] =
         "  --witness         only vote, and get no data (default: witness in the cluster file)\n"
         "  --ca FILE --cert FILE --key FILE\n"
         "                    TLS files for --join (default: [tls] in the cluster file)\n"
+        "  --bootstrap       prepare the empty data directory of a new cluster, and exit. A node\n"
+        "                    on a network does not start without data otherwise\n"
         "  --rebuild         the data is damaged or lost: replace it with a copy from the other\n"
         "                    nodes. The old data is kept as DIR.damaged-TIME\n"
         "  --check           only load the cluster file and the certificate, and exit\n"
@@ -90,7 +94,7 @@ static const char usage_text[] =
         "  --help, --version\n"
         "\n"
         "Exit codes: 0 stopped cleanly; 1 failed (disk, port in use); 2 wrong usage or\n"
-        "configuration; 4 refused (the data directory is in use, or belongs to another node).\n";
+        "configuration; 4 refused (the data directory is empty, in use, or of another node).\n";
 
 static int usage_error(const char *what, const char *arg)
 {
@@ -130,6 +134,8 @@ static int check_option_combinations(const struct args *a)
 		return usage_error("--api needs HOST:PORT", a->api);
 	if (a->join != NULL && config_parse_endpoint(a->join, host, &port) != 0)
 		return usage_error("--join needs HOST:PORT of a node of the cluster", a->join);
+	if (a->bootstrap && (a->join != NULL || a->rebuild || a->only_checks))
+		return usage_error("--bootstrap cannot be used with --join, --rebuild or --check", NULL);
 	if (a->join != NULL && a->only_checks)
 		return usage_error("--join and --check cannot be used together", NULL);
 	if (a->join != NULL && a->listen == NULL && a->advertise == NULL)
@@ -159,6 +165,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 	        {"advertise", required_argument, NULL, 'a'},
 	        {"metrics", required_argument, NULL, 'm'},
 	        {"api", required_argument, NULL, 'e'},
+	        {"bootstrap", no_argument, NULL, 'b'},
 	        {"rebuild", no_argument, NULL, 'r'},
 	        {"witness", no_argument, NULL, 'w'},
 	        {"ca", required_argument, NULL, 'A'},
@@ -184,6 +191,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 		case 'a': a->advertise = optarg; break;
 		case 'm': a->metrics = optarg; break;
 		case 'e': a->api = optarg; break;
+		case 'b': a->bootstrap = true; break;
 		case 'r': a->rebuild = true; break;
 		case 'w': a->is_witness = true; break;
 		case 'k': a->only_checks = true; break;
@@ -485,11 +493,35 @@ static int find_config(struct config *config, const struct args *a, struct rfs_e
 	return config_load(config, path, err);
 }
 
+static int find_data_dir(const struct config *config, const struct args *a, char dir[DATA_DIR_BYTES],
+                         struct rfs_err *err)
+{
+	if (a->data_dir != NULL) {
+		(void)snprintf(dir, DATA_DIR_BYTES, "%s", a->data_dir);
+		return 0;
+	}
+	(void)datadir_of_node(dir, DATA_DIR_BYTES, config->data_directory, a->id);
+	return datadir_settle_placement(config, a->id, err);
+}
+
+static int bootstrap(const struct config *config, const struct args *a, struct rfs_err *err)
+{
+	char dir[DATA_DIR_BYTES];
+
+	if (config_node_by_id(config, a->id) == NULL)
+		return rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu", config->path,
+		                   ull(a->id));
+	if (find_data_dir(config, a, dir, err) != 0 || founder_ids_prepare(dir, config, err) != 0)
+		return err->code;
+	log_info("%s is prepared for the new cluster %s. Now start the node", dir, config->name);
+	return 0;
+}
+
 static int rebuild(const struct config *config, const struct args *a, struct tls_context *tls,
                    struct rfs_err *err)
 {
 	const struct config_node *cn = config_node_by_id(config, a->id);
-	char dir[CONFIG_PATH_MAX + 32];
+	char dir[DATA_DIR_BYTES];
 	struct config_node self = cn != NULL ? *cn : (struct config_node){.id = a->id};
 
 	if (address_options_apply((struct address_options){a->listen, a->advertise}, &self, err) != 0)
@@ -498,14 +530,24 @@ static int rebuild(const struct config *config, const struct args *a, struct tls
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s: no [[node]] has id %llu, so --rebuild needs --listen",
 		                   config->path, (unsigned long long)a->id);
-	if (a->data_dir == NULL && datadir_settle_placement(config, a->id, err) != 0)
+	if (config_tls_check_node(config, &self, err) != 0 || find_data_dir(config, a, dir, err) != 0)
 		return err->code;
-	if (a->data_dir != NULL)
-		(void)snprintf(dir, sizeof(dir), "%s", a->data_dir);
-	else
-		(void)datadir_of_node(dir, sizeof(dir), config->data_directory, a->id);
 	self.is_witness |= a->is_witness;
 	return join_rebuild(config, &self, dir, tls, err);
+}
+
+/* --check and --bootstrap. Returns an exit code. */
+static int run_once(const struct config *config, const struct args *a)
+{
+	const struct config_node *listed = config_node_by_id(config, a->id);
+	struct rfs_err err = {0};
+
+	if (listed != NULL && a->listen == NULL)
+		(void)config_tls_check_node(config, listed, &err);
+	if (err.code == 0 && (!a->bootstrap || bootstrap(config, a, &err) == 0))
+		return EXIT_DONE;
+	log_error("%s", err.msg);
+	return exit_code_of(err.code);
 }
 
 int main(int argc, char **argv)
@@ -534,9 +576,9 @@ int main(int argc, char **argv)
 		log_error("%s", err.msg);
 		return EXIT_USAGE;
 	}
-	if (args.only_checks) {
+	if (args.only_checks || args.bootstrap) {
 		tls_context_free(tls);
-		return EXIT_DONE;
+		return run_once(&config, &args);
 	}
 	if (config.core_dumps)
 		inherited_allow_core_dumps();

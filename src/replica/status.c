@@ -296,6 +296,8 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->lists_mounts = st->answers_top = st->sends_deltas = true; /* clients of release 1.3.0 check these */
 	st->accepts_plain = o->accepts_plain;
 	st->is_restricted = outline_is_restricted(core_outline(r->core));
+	st->cluster_id = st->is_witness ? 0 : outline_cluster_id(core_outline(r->core));
+	st->has_seen_acl = outline_has_seen_acl(core_outline(r->core));
 	st->election_min_ms = o->raft.election_min_ms;
 	st->election_max_ms = o->raft.election_max_ms;
 	st->heartbeat_ms = o->raft.heartbeat_ms;

@@ -19,6 +19,8 @@ struct fs_caller cert_caller(const struct cert_name *name, const char *key)
 	(void)snprintf(node, sizeof(node), "node/%" PRIu64, name->node_id);
 	if (key[0] != '\0')
 		caller.id = access_id_of_key(key);
+	else if (name->is_service)
+		caller.id = access_id_of_service(fs_str_of(name->name));
 	else
 		caller.id =
 		        access_id_of_name(fs_str_of(name->role == CERT_NODE ? node : name->name));
@@ -53,13 +55,14 @@ void author_make_printable(char *author)
 static void forget_unlisted_keys(const struct roster *next, const struct access_table *rights,
                                  struct buf *out)
 {
+	const size_t n_members = rights->n_members + rights->n_outsiders;
 	uint64_t *listed = mem_calloc(next->n_hosts + 1, sizeof(*listed));
-	uint64_t *named = mem_calloc(rights->n_members + rights->n_rules + 1, sizeof(*named));
+	uint64_t *named = mem_calloc(n_members + rights->n_rules + 1, sizeof(*named));
 	size_t n = 0;
 
 	for (size_t i = 0; i < next->n_hosts; i++)
 		listed[i] = access_id_of_key(next->hosts[i].key);
-	for (size_t i = 0; i < rights->n_members; i++)
+	for (size_t i = 0; i < n_members; i++)
 		named[n++] = rights->members[i].id;
 	for (size_t i = 0; i < rights->n_rules; i++)
 		named[n++] = rights->rules[i].subject;
@@ -110,14 +113,19 @@ static void join_groups(const struct roster_host *h, const char *groups, struct 
 }
 
 void roster_put_group_changes(const struct roster *old, const struct roster *next,
-                              const struct access_table *rights, struct buf *out)
+                              const struct access_table *rights, bool has_outsiders,
+                              struct buf *out)
 {
 	forget_unlisted_keys(next, rights, out);
 	for (size_t i = 0; i < next->n_tokens; i++) {
 		const struct roster_token *t = &next->tokens[i];
 		const struct roster_host *h = find_new_user(old, next, t);
 
-		if (h != NULL)
-			join_groups(h, t->groups, out);
+		if (h == NULL)
+			continue;
+		join_groups(h, t->groups, out);
+		if (has_outsiders && h->role < CERT_ADMIN &&
+		    (h->is_service || t->groups[0] != '\0'))
+			join_groups(h, ACCESS_OUTSIDERS, out);
 	}
 }

@@ -26,8 +26,12 @@ void author_make_printable(char *author);
 
 /* Append to `out` the changes to groups and access rules (struct access_change) that are needed when the list of hosts
  * `next` replaces `old`. A host that has just joined with a token enters the token's groups. A host that `next` no
- * longer lists loses its groups and its rules in `rights`. */
+ * longer lists loses its groups and its rules in `rights`.
+ *
+ * A service, and a host whose token names a group, also join ACCESS_OUTSIDERS. `has_outsiders` says that the cluster's
+ * protocol version knows that group. */
 void roster_put_group_changes(const struct roster *old, const struct roster *next,
-                              const struct access_table *rights, struct buf *out);
+                              const struct access_table *rights, bool has_outsiders,
+                              struct buf *out);
 
 #endif

@@ -7,7 +7,8 @@
 #include <string.h>
 #include "../base/text.h"
 
-#define SCHEME "raftfs://"
+#define SCHEME  "raftfs://"
+#define SERVICE "/service"
 
 const char *cert_role_name(enum cert_role role)
 {
@@ -58,13 +59,16 @@ bool cert_role_parse(const char *word, enum cert_role *role)
 int cert_name_parse(struct cert_name *name, const char *uri, struct rfs_err *err)
 {
 	struct cert_name n = {.role = CERT_NODE};
-	char role[CERT_WORD_MAX + 1] = "", more;
+	char role[CERT_WORD_MAX + 1] = "";
+	int end = 0;
 	const int parts =
-	        sscanf(uri, SCHEME "%63[^/]/%63[^/]/%63[^/]%c", n.cluster, role, n.name, &more);
+	        sscanf(uri, SCHEME "%63[^/]/%63[^/]/%63[^/]%n", n.cluster, role, n.name, &end);
 
 	n.is_witness = strcmp(role, "witness") == 0;
+	n.is_service = strcmp(uri + end, SERVICE) == 0;
 	if (parts == 3 && cert_word_ok(n.cluster) &&
 	    (n.is_witness || cert_role_parse(role, &n.role)) && cert_word_ok(n.name) &&
+	    (n.is_service ? n.role < CERT_ADMIN : uri[end] == '\0') &&
 	    (n.role != CERT_NODE ||
 	     (text_to_number(n.name, &n.node_id) && n.name[0] != '0' && n.node_id <= INT32_MAX))) {
 		if (n.role == CERT_NODE)
@@ -84,8 +88,8 @@ void cert_name_uri(const struct cert_name *name, char uri[CERT_URI_MAX])
 		(void)snprintf(uri, CERT_URI_MAX, SCHEME "%s/%s/%" PRIu64, name->cluster,
 		               cert_role_label(name->role, name->is_witness), name->node_id);
 	else
-		(void)snprintf(uri, CERT_URI_MAX, SCHEME "%s/%s/%s", name->cluster,
-		               cert_role_name(name->role), name->name);
+		(void)snprintf(uri, CERT_URI_MAX, SCHEME "%s/%s/%s%s", name->cluster,
+		               cert_role_name(name->role), name->name, name->is_service ? SERVICE : "");
 }
 
 void cert_name_describe(const struct cert_name *name, char text[CERT_URI_MAX])

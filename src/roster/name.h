@@ -6,6 +6,8 @@
  *   raftfs://CLUSTER/client/NAME     may read and write keys
  *   raftfs://CLUSTER/reader/NAME     may read keys
  *
+ * In a cluster without a roster, `raftctl cert create` appends /service to the last two.
+ *
  * raftfs checks no host or address in a certificate, because nodes may move to other hosts. Clients
  * of etcd's API do check it, so the certificate of a node also names its host, and localhost. */
 #ifndef RFS_ROSTER_NAME_H
@@ -35,6 +37,7 @@ struct cert_name {
 	enum cert_role role;
 	uint64_t node_id;             /* for CERT_NODE */
 	bool is_witness;              /* for CERT_NODE; it then has none of that role's rights */
+	bool is_service;              /* the URI ends with /service */
 	char name[CERT_WORD_MAX + 1]; /* for all roles but CERT_NODE */
 	char host[256];               /* host to name in a node's new certificate; "": unknown */
 };

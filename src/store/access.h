@@ -31,4 +31,7 @@ bool store_session_is_foreign(const struct store *s, uint64_t session, struct fs
 uint64_t store_find_permitted_lease(const struct store *s, struct fs_caller caller,
                                     const struct fs_op *op);
 
+/* Whether this store has read or written a file with an access control list since it was opened. */
+bool store_has_seen_acl(const struct store *s);
+
 #endif

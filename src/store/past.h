@@ -11,6 +11,8 @@ struct past_status store_past_status(const struct store *s);
 /* Whether the store is still new: the history was never configured (FS_OP_PAST_SET), no file or directory but
  * the root was ever created, and no backup was restored. */
 bool store_is_unused(const struct store *s);
+/* See FS_CLUSTER_EMPTY. */
+uint64_t store_cluster_id(const struct store *s);
 
 /* Whether the leader must stop adding points to the history, because old points are not dropped fast enough. */
 bool store_has_too_many_points(const struct store *s);

@@ -13,6 +13,7 @@
 #include "../base/mem.h"
 #include "../base/minmax.h"
 #include "../cluster/batch.h"
+#include "../cluster/dirs.h"
 #include "../model/deploy.h"
 #include "../model/editor_files.h"
 #include "../model/exact.h"
@@ -209,10 +210,17 @@ static bool is_too_deep(const char *path)
 static int walk_tree(struct cluster *c, const char *key, uint64_t at, struct sync_tree *t,
                      struct first_pages *pages, struct rfs_err *err)
 {
-	const struct fs_result top = resolve_top(c, key, at, t, pages);
+	struct fs_result top;
+	struct fs_attr closed;
 	uint64_t bytes = 0;
-	int rc = top.err;
+	int rc;
 
+	cluster_resolve_parents_ahead(c, key, at);
+	top = resolve_top(c, key, at, t, pages);
+	closed = top.attr;
+	rc = cluster_close_like_parents(c, key, at, &closed);
+	if (top.err != 0)
+		rc = top.err;
 	sync_tree_free(t);
 	if (rc == 0 && S_ISLNK(top.attr.mode))
 		return rfs_err_set(err, -ENOTDIR, "%s is a symbolic link, not a directory", key);
@@ -221,6 +229,7 @@ static int walk_tree(struct cluster *c, const char *key, uint64_t at, struct syn
 	t->at = at;
 	t->version.seen = top.index;
 	add_file(t, mem_strdup(""), &top.attr);
+	t->files[0].attr = closed; /* the parents are no part of the version's id */
 	for (size_t i = 0; i < t->n; i++) {
 		const struct sync_file f = t->files[i];
 

@@ -101,6 +101,7 @@ static const struct field reply[] = {
 	[33] = FIELD(grant.pause_ms), FIELD(changed.after),
 	[35] = FIELD_DATA(changed.objects, changed.objects_len), FINGERPRINT_FIELDS(state),
 	[40] = FIELD(grant.previous_version), FIELD_DATA(grant.listings, grant.listings_len),
+	[42] = FIELD(result.attr.acl_limits),
 };
 #undef STRUCT
 
@@ -217,7 +218,7 @@ static const struct field status[] = {
 	[103] = FIELD_ARRAY(split.items, split.n_items, split_item_fields), FIELD(split.has_record),
 	[105] = FIELD(split.has_stopped), FIELD(split.needs_couriers), FIELD(sends_deltas),
 	[150] = FIELD(split.copy.original), FIELD(split.copy.address), FIELD(split.copy.is_own_side),
-	[153] = FIELD(answers_top), FIELD(is_at_quota),
+	[153] = FIELD(answers_top), FIELD(is_at_quota), FIELD(cluster_id), FIELD(has_seen_acl),
 };
 #undef STRUCT
 

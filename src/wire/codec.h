@@ -455,7 +455,9 @@ struct wire_status {
 	size_t n_commit_classes;
 	struct wire_lease_counts leases;
 	bool accepts_plain; /* the node accepts connections without TLS */
-	bool is_restricted; /* see access_is_restricted() */
+	bool is_restricted; /* the access rules limit some certificate */
+	bool has_seen_acl;  /* since its start, the node has met a file with an access control list */
+	uint64_t cluster_id; /* see FS_CLUSTER_EMPTY; 0: not known */
 	/* Mode 0: the node's version has no history. bytes_max includes the limit of this node's disk. */
 	struct past_status history;
 	bool is_history_short; /* the bytes limit the history, and not its age */

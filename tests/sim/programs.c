@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../src/base/mem.h"
+#include "../../src/store/past.h"
 #include "availability.h"
 #include "client_errors.h"
 #include "jobs.h"
@@ -114,13 +115,36 @@ static void free_programs(struct sim *s)
 	free(s->programs);
 }
 
+static void restart_program(void *program)
+{
+	struct sim_program *p = program;
+
+	host_kill(p->host);
+	boot_program(p);
+}
+
+/* Nodes that go back to before the first command found another cluster. A client refuses it, and asks for a restart. */
+static bool has_second_cluster(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		struct wire_status st;
+
+		if (!v->up)
+			continue;
+		replica_get_status(v->replica, &st);
+		if (st.cluster_id != 0 && st.cluster_id != store_cluster_id(s->newest) &&
+		    (st.cluster_id != FS_CLUSTER_EMPTY || node_leads(v)))
+			return true;
+	}
+	return false;
+}
+
 static void cause_fault(struct sim *s, struct sim_program *p)
 {
 	uint64_t kind = rng_below(&s->rng, 10);
 
 	if (kind == 0) {
-		host_kill(p->host);
-		boot_program(p);
+		restart_program(p);
 	} else if (kind == 1) {
 		p->is_closing = true;
 		client_close(p->host->client, boot_program, p);
@@ -460,6 +484,9 @@ static void on_result(void *ctx, const struct fs_result *r)
 	else if (!is_unknown(r->err))
 		take_answer(s, c, r);
 	c->recorded = false;
+	if (s->is_forked && s->calm && (r->err == RFS_ENOQUORUM || is_unknown(r->err)) &&
+	    has_second_cluster(s))
+		host_after(h, 0, restart_program, c->program);
 	host_after(h, rng_below(&s->rng, think_us), go_on, c);
 }
 

@@ -274,9 +274,9 @@ static struct fs_op make_groups_change(struct sim *s, enum fs_op_kind kind)
 {
 	const unsigned user = (unsigned)rng_below(&s->rng, USER_READER + 1);
 	const char *group = model_subjects[MODEL_USERS + rng_below(&s->rng, MODEL_GROUPS)];
-	struct access_change change = {
-	        ACCESS_FORGET,
-	        {model_subject_id(user), fs_str_of(model_subjects[user]), fs_str_of(group)}};
+	struct access_change change = {ACCESS_FORGET,
+	                               {model_subject_id(user), fs_str_of(model_subjects[user]),
+	                                .group = fs_str_of(group)}};
 	struct buf *list = &s->users->steps;
 
 	if (kind == FS_OP_GROUPS_SET)

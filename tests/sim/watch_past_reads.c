@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../src/model/acl.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/etcd.h"
 #include "../../src/model/key_table.h"
@@ -74,6 +75,16 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 	       (is_shorter && w->metadata_at >= point && EXCUSED(METADATA_MODE_OVERTAKES_CLEANUP));
 }
 
+/* If the history lacks the extended attributes of a file, it must assume the strictest access control list. */
+static bool has_lost_acl(const struct check *c, uint64_t point, const struct fs_attr *a)
+{
+	const struct fs_op get = {FS_OP_GETXATTR, .at = point, .ino = a->ino,
+	                          .xattr.name = FS_STR(ACL_XATTR_ACCESS)};
+	const int err = read_store(c, get).err;
+
+	return err != 0 && err != -ENODATA && (fs_attr_plain_mode(a) & (S_IRWXG | S_IRWXO)) == 0;
+}
+
 /* Whether the history has returned the right attributes in `found` for `point`. Background cleanup can change
  * attributes after the point, when it frees truncated chunks and removed trees. So the attributes after any later log
  * entry are accepted too, up to the next change by a client. */
@@ -92,6 +103,8 @@ static bool has_attr_of_point(const struct check *c, uint64_t point,
 			return false;
 		if (attr.blocks < f->attr.blocks && EXCUSED(TRUNCATION_FREES_BLOCKS_LATER))
 			attr.blocks = f->attr.blocks;
+		if (attr.acl_limits != f->attr.acl_limits && has_lost_acl(c, point, &attr))
+			attr.acl_limits = f->attr.acl_limits;
 		if (memcmp(&attr, &f->attr, sizeof(attr)) == 0)
 			return true;
 	} while (++index < w->n_entries && !w->entries[index].is_in_history &&

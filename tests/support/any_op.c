@@ -318,7 +318,7 @@ struct fs_caller any_caller(uint64_t number)
 static void put_group_change(struct buf *b, uint32_t how)
 {
 	const struct access_member m = {any_caller(how).id, FS_STR("name"),
-	                                fs_str_of(subjects[how >> 1 & 3])};
+	                                .group = fs_str_of(subjects[how >> 1 & 3])};
 
 	access_change_put(
 	        b, &(struct access_change){(enum access_change_kind)(1 + (how >> 3) % 3), m});

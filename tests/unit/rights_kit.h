@@ -112,8 +112,8 @@ static inline int change_group(enum access_change_kind kind, const char *group, 
 	struct buf b = {0};
 	int rc;
 
-	access_change_put(
-	        &b, &(struct access_change){kind, {id_of(who), kit_str(who), kit_str(group)}});
+	access_change_put(&b, &(struct access_change){
+	                              kind, {id_of(who), kit_str(who), .group = kit_str(group)}});
 	rc = administer(&(struct fs_op){FS_OP_GROUPS_SET, .groups = {b.data, (uint32_t)b.len}});
 	buf_free(&b);
 	return rc;

@@ -6,7 +6,7 @@
 
 static struct config config = {.key_mode = 0600, .key_uid = CONFIG_NO_ID, .key_gid = CONFIG_NO_ID};
 
-static struct fs_op choose_modes(enum etcd_step_kind kind, bool is_grpc)
+static struct fs_op choose_modes(enum etcd_step_kind kind)
 {
 	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
 	struct buf steps = {0};
@@ -14,7 +14,7 @@ static struct fs_op choose_modes(enum etcd_step_kind kind, bool is_grpc)
 	etcd_step_put(&steps, &(struct etcd_step){kind, .range.key = FS_STR("a")});
 	op.etcd.steps = steps.data;
 	op.etcd.steps_len = (uint32_t)steps.len;
-	new_keys_set_modes(&op, &config, is_grpc);
+	new_keys_set_modes(&op, &config);
 	buf_free(&steps);
 	return op;
 }
@@ -24,19 +24,17 @@ START_TEST(test_with_tls_private_keys_belong_to_root_and_not_to_the_user_of_the_
 	const uid_t before = geteuid(), user = before != 0 ? before : 7;
 
 	ck_assert_int_eq(seteuid(user), 0);
-	ck_assert_uint_eq(choose_modes(ETCD_PUT, true).etcd.uid, user);
+	ck_assert_uint_eq(choose_modes(ETCD_PUT).etcd.uid, user);
 	config.tls.on = true;
-	ck_assert_uint_eq(choose_modes(ETCD_PUT, true).etcd.uid, 0);
-	ck_assert_uint_eq(choose_modes(ETCD_PUT, false).etcd.uid, user);
+	ck_assert_uint_eq(choose_modes(ETCD_PUT).etcd.uid, 0);
 	ck_assert_int_eq(seteuid(before), 0);
 }
 END_TEST
 
-START_TEST(test_only_a_put_of_grpc_has_a_mode)
+START_TEST(test_only_a_put_has_a_mode)
 {
-	ck_assert_uint_eq(choose_modes(ETCD_PUT, true).etcd.mode, 0600);
-	ck_assert_uint_eq(choose_modes(ETCD_PUT, false).etcd.mode, 0);
-	ck_assert_uint_eq(choose_modes(ETCD_DELETE, true).etcd.mode, 0);
+	ck_assert_uint_eq(choose_modes(ETCD_PUT).etcd.mode, 0600);
+	ck_assert_uint_eq(choose_modes(ETCD_DELETE).etcd.mode, 0);
 }
 END_TEST
 
@@ -49,7 +47,7 @@ int main(void)
 
 	tcase_add_test(tc,
 	               test_with_tls_private_keys_belong_to_root_and_not_to_the_user_of_the_node);
-	tcase_add_test(tc, test_only_a_put_of_grpc_has_a_mode);
+	tcase_add_test(tc, test_only_a_put_has_a_mode);
 	suite_add_tcase(s, tc);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);

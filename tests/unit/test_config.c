@@ -797,7 +797,7 @@ START_TEST(test_mistakes_in_tls_are_named)
 	        {NAMED TLS "client_key = \"x\"\n" NODE, 5, "tls.client_key",
 	         "also needs tls.client_cert"},
 	        {NAMED TLS "mode = \"maybe\"\n" NODE, 5, "tls.mode",
-	         "must be \"required\" or \"optional\", but is \"maybe\""},
+	         "must be \"required\", \"optional\" or \"off\", but is \"maybe\""},
 	        {NAMED TLS "mode = true\n" NODE, 5, "tls.mode", "must be a string"},
 	};
 

@@ -80,9 +80,9 @@ static bool set_levels(enum access_level root, enum access_level web, enum acces
 	struct access_dir dirs[] = {{FS_STR(""), ROOT, .zone = 0},
 	                            {FS_STR("web"), WEB, .zone = 1},
 	                            {FS_STR("web/private"), PRIVATE, .zone = 2}};
-	struct access_rule rules[] = {{dirs[0].path, everyone, name, root},
-	                              {dirs[1].path, everyone, name, web},
-	                              {dirs[2].path, everyone, name, private}};
+	struct access_rule rules[] = {{dirs[0].path, everyone, name, .level = root},
+	                              {dirs[1].path, everyone, name, .level = web},
+	                              {dirs[2].path, everyone, name, .level = private}};
 	struct access_table draft = {2, dirs, rules, .n_dirs = 3, .n_rules = 3}, *t;
 	struct access_view *view;
 	struct buf bytes = {0};

@@ -165,7 +165,7 @@ START_TEST(test_mount_raftfs_expects_a_cluster_file_first)
 	ck_assert_str_eq(o.cluster, "/c.toml");
 	ck_assert_str_eq(o.source, "/c.toml");
 	ck_assert_str_eq(o.mountpoint, "/mnt");
-	ck_assert_uint_eq(o.flags, 0);
+	ck_assert_uint_eq(o.flags, MS_NOSUID | MS_NODEV);
 	ck_assert(!o.fake);
 	options_free(&o);
 	ck_assert_int_eq(options_parse_helper(&o, ARGC(found), found, true, &err), 0);

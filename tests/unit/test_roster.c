@@ -230,7 +230,7 @@ static size_t store_with_groups(struct kit *k, struct roster *old)
 	size_t n;
 
 	roster_encode(&r, &b);
-	roster_put_group_changes(old, &r, store_access_table(k->s), &changes);
+	roster_put_group_changes(old, &r, store_access_table(k->s), true, &changes);
 	ck_assert_int_eq(
 	        kit_do(k, &(struct fs_op){.kind = FS_OP_ROSTER_SET,
 	                                  .roster = {.old_hash = store_get_roster(k->s).hash,
@@ -250,7 +250,7 @@ static size_t store_with_groups(struct kit *k, struct roster *old)
 START_TEST(test_a_token_gives_its_groups_once_and_a_revoked_host_is_forgotten)
 {
 	const uint64_t id = access_id_of_key("7");
-	const struct access_change leave = {ACCESS_LEAVE, {id, FS_STR("pg"), FS_STR("web")}};
+	const struct access_change leave = {ACCESS_LEAVE, {id, FS_STR("pg"), .group = FS_STR("web")}};
 	struct roster old = {0};
 	struct buf b = {0};
 	struct kit k;

@@ -244,10 +244,10 @@ START_TEST(test_later_rules_close_only_what_they_cover)
 	point = edit("other/f", "theirs");
 	app = ino_of("app");
 	secret = ino_of("app/closed/removed");
+	OK(grant("web1", ACCESS_WRITE, "app"));
 	remove_key("app/sub");
 	remove_key("app/closed/removed");
 	move_key("app", "moved", "app/closed");
-	OK(grant("web1", ACCESS_WRITE, "app"));
 	OK(revoke_from("everyone", ""));
 	OK(revoke_from("web1", "app/closed"));
 	become("web1");

@@ -64,7 +64,7 @@ static int read_at(uint64_t point, uint64_t ino)
 	return RUN(FS_OP_READ, .at = point, .ino = ino, .range.size = 100);
 }
 
-static void check_past_is_closed(void)
+static void check_history_is_closed(void)
 {
 	become("web");
 	FAILS(get_at(before_rules, "app/keys/early"), -EACCES);
@@ -72,6 +72,11 @@ static void check_past_is_closed(void)
 	FAILS(get_at(after_rules, "app/keys/missing"), -EACCES);
 	FAILS(read_at(before_rules, early), -EACCES);
 	FAILS(read_at(after_rules, late), -EACCES);
+}
+
+static void check_past_is_closed(void)
+{
+	check_history_is_closed();
 	(void)range_at(before_rules);
 	ck_assert(!result_contains("secret"));
 	OK(range_at(after_rules));
@@ -226,7 +231,8 @@ START_TEST(test_the_past_of_a_removed_directory_stays_closed)
 	OK(put("app/keys/late", "new"));
 	check_past_is_closed();
 	OK(reset("/")); /* even with all rules gone, the removed files must stay unreadable */
-	check_past_is_closed();
+	check_history_is_closed();
+	FAILS(range_at(after_rules), -ESTALE);
 }
 END_TEST
 
@@ -310,13 +316,18 @@ START_TEST(test_old_revisions_stay_closed_for_a_file_that_moved_before_the_rules
 }
 END_TEST
 
-START_TEST(test_old_values_get_the_rights_of_a_later_zone_while_nothing_moves)
+START_TEST(test_a_later_grant_opens_only_later_revisions)
 {
+	uint64_t granted;
+
 	(void)edit("app/conf", "newer");
 	OK(grant("x", ACCESS_READ, "app"));
+	granted = edit("other", "");
+	(void)edit("app/conf", "newest");
 	become("x");
-	OK(range_at(after_rules));
-	ck_assert(result_contains("open"));
+	FAILS(range_at(after_rules), -ESTALE);
+	OK(range_at(granted));
+	ck_assert(result_contains("newer"));
 }
 END_TEST
 
@@ -396,7 +407,7 @@ int main(void)
 	tcase_add_test(t, test_saved_events_keep_their_zones);
 	tcase_add_test(t, test_a_move_of_rules_revokes_all_caches_unless_it_will_be_refused);
 	tcase_add_loop_test(t, test_limited_callers_and_protocol_version_3_move_no_rules, 0, 2);
-	tcase_add_test(t, test_old_values_get_the_rights_of_a_later_zone_while_nothing_moves);
+	tcase_add_test(t, test_a_later_grant_opens_only_later_revisions);
 	suite_add_tcase(s, t);
 	return kit_run(s);
 }

@@ -488,7 +488,8 @@ START_TEST(test_replies_can_be_encoded_and_decoded)
 	                      -1,
 	                      7,
 	                      8,
-	                      2};
+	                      2,
+	                      0x138};
 	FILL(in.leader_address, 'a');
 	wire_put(&b, FRAME_REPLY, &in);
 	f = frame_of(FRAME_REPLY);

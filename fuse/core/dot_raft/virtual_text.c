@@ -209,6 +209,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, uid_t rea
 	           (unsigned long long)m->options->timeout_ms);
 	put_read_mode(m, b);
 	buf_printf(b, "commits: %s\n", m->options->commit_close ? "close" : "write");
+	buf_printf(b, "acl: %s\n", m->options->acl ? "on" : "off");
 	if (m->options->notify)
 		put_notify_counts(&m->notify_counts, b);
 	if (m->options->subdir != NULL)

@@ -53,10 +53,10 @@ static void start_mknod(fuse_req_t req, struct request_args *a, fuse_ino_t paren
 	a->op.create.mode = mode;
 	a->op.create.uid = who->uid;
 	a->op.create.gid = who->gid;
-	if (mount_of(req)->options->acl && !S_ISLNK(mode)) {
+	if (!S_ISLNK(mode))
 		a->op.flags |= FS_F_ACL;
+	if (!S_ISLNK(mode) && mount_of(req)->options->acl) /* otherwise the kernel has applied it */
 		a->op.create.umask = (uint32_t)who->umask;
-	}
 	request_start(mount_of(req), req, a);
 }
 

@@ -52,23 +52,23 @@ struct request_args {
 	/* The operation to send. FS_OP_NONE: only wait for other requests. Names and data are
 	 * borrowed during request_start(). */
 	struct fs_op op;
-	request_done done;    /* sends the reply after success; NULL: reply without data */
-	bool handles_errors;  /* `done` is also called if the request has failed */
-	bool moves_directory; /* a rename that may concern a directory; see kernel_cache.c */
-	bool skips_cache;     /* the answer must come from a node */
-	bool is_acknowledged; /* see requests/acknowledged.h */
-	bool awaits_pages;    /* wait until the pages that a lock needs are written and removed */
-	bool follows_grant;   /* its LOCK has succeeded; see ops/lock_data.h */
+	request_done done;     /* sends the reply after success; NULL: reply without data */
+	bool handles_errors;   /* `done` is also called if the request has failed */
+	bool moves_directory;  /* a rename that may concern a directory; see kernel_cache.c */
+	bool skips_cache;      /* the answer must come from a node */
+	bool is_acknowledged;  /* see requests/acknowledged.h */
+	bool awaits_pages;     /* wait until the pages that a lock needs are written and removed */
+	bool follows_grant;    /* its LOCK has succeeded; see ops/lock_data.h */
 	bool needs_truncation; /* apply the pending truncations of `ino` first */
-	struct file *file;    /* the open file that the request uses; NULL: none */
-	uint64_t ino;         /* the inode that the request reads, changes or syncs; or 0 */
-	uint64_t lock_owner;  /* the kernel's id of the calling process; or 0 */
-	uid_t uid;            /* the user behind a request of the mount itself that has no `file` */
-	uint64_t timeout_ms;  /* 0: the mount options decide */
-	uint64_t locks_seq;   /* of a read(2): mount->locks_seq when the request began */
-	uint64_t pause_ms;    /* not 0: the request only lets this time pass */
-	uint64_t past_base;   /* with op.at: see past_inodes.h */
-	struct fs_str name;   /* for request.name, if `op` has none; borrowed like those in `op` */
+	struct file *file;     /* the open file that the request uses; NULL: none */
+	uint64_t ino;          /* the inode that the request reads, changes or syncs; or 0 */
+	uint64_t lock_owner;   /* the kernel's id of the calling process; or 0 */
+	uid_t uid;           /* the user behind a request of the mount itself that has no `file` */
+	uint64_t timeout_ms; /* 0: the mount options decide */
+	uint64_t locks_seq;  /* of a read(2): mount->locks_seq when the request began */
+	uint64_t pause_ms;   /* not 0: the request only lets this time pass */
+	uint64_t past_base;  /* with op.at: see past_inodes.h */
+	struct fs_str name;  /* for request.name, if `op` has none; borrowed like those in `op` */
 	struct lock_attempt lock;
 	/* Only for `done`: */
 	void *ctx;

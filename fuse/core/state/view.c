@@ -83,6 +83,8 @@ void view_attr(const struct view *v, struct fs_attr *a)
 		a->uid = v->uid;
 	if (v->has_gid)
 		a->gid = v->gid;
+	if (!v->has_acl)
+		a->mode = fs_attr_plain_mode(a);
 	if (v->has_mode)
 		a->mode = (a->mode & S_IFMT) | v->mode;
 }

@@ -14,6 +14,7 @@ struct view {
 	uint64_t root;
 	bool has_uid, has_gid, has_mode;
 	bool has_32_bits; /* -o compat32 */
+	bool has_acl;     /* the kernel enforces access control lists */
 	uint32_t uid, gid;
 	/* The owner to show for the cluster's root directory while that belongs to root. */
 	uint32_t root_uid;

@@ -303,7 +303,7 @@ void call_change(struct call *c, uint32_t flags, call_fn next)
 	c->bytes_max = c->reserved_bytes > 0 ? choose_result_limit(c) : ETCD_RESULT_BYTES_MAX;
 	op.etcd.bytes_max = c->bytes_max < ETCD_RESULT_BYTES_MAX ? c->bytes_max : 0;
 	op.etcd.is_large = c->bytes_max > ETCD_RESULT_BYTES_MAX;
-	new_keys_set_modes(&op, c->api->opts.config, c->format == API_PROTOBUF);
+	new_keys_set_modes(&op, c->api->opts.config);
 	call_leader(c, &op, next);
 }
 

@@ -15,7 +15,7 @@ static uint32_t choose_id(const struct config *config, uint32_t configured, uint
 	return config->tls.on ? 0 : own;
 }
 
-void new_keys_set_modes(struct fs_op *op, const struct config *config, bool is_grpc)
+void new_keys_set_modes(struct fs_op *op, const struct config *config)
 {
 	/* Cache the process's ids, because each put would otherwise cost two system calls. */
 	static uint32_t uid = CONFIG_NO_ID, gid;
@@ -24,8 +24,8 @@ void new_keys_set_modes(struct fs_op *op, const struct config *config, bool is_g
 		uid = geteuid();
 		gid = getegid();
 	}
-	op->etcd.uid = is_grpc ? choose_id(config, config->key_uid, uid) : uid;
-	op->etcd.gid = is_grpc ? choose_id(config, config->key_gid, gid) : gid;
-	if (is_grpc && fs_op_grows(op))
+	op->etcd.uid = choose_id(config, config->key_uid, uid);
+	op->etcd.gid = choose_id(config, config->key_gid, gid);
+	if (fs_op_grows(op))
 		op->etcd.mode = config->key_mode;
 }

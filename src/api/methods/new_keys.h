@@ -9,6 +9,6 @@
  * FS_OP_ETCD_CHANGE that already has its steps.
  *
  * The values travel in the operation, because applying a log entry must not depend on a node's settings. */
-void new_keys_set_modes(struct fs_op *op, const struct config *config, bool is_grpc);
+void new_keys_set_modes(struct fs_op *op, const struct config *config);
 
 #endif

@@ -264,7 +264,7 @@ static bool set_link_down(struct link *l)
 	l->up = l->usable = l->lists_mounts = l->refuses_reads = false;
 	l->asked_ms = CLIENT_NEVER;
 	l->down_ms = client_now(l->links->core);
-	l->leader_id = 0;
+	l->leader_id = l->cluster_id = 0;
 	l->round_trip_us = 0;
 	return true;
 }
@@ -425,12 +425,33 @@ static int check_cluster(struct link *l, const struct wire_status *st, struct rf
 	return 0;
 }
 
+/* Nodes that start without their disks can found a second cluster, with the same name, addresses and certificates. */
+static int check_cluster_id(struct link *l, const struct wire_status *st, struct rfs_err *err)
+{
+	const uint64_t own = l->links->cluster_id;
+	/* An empty follower may be catching up. */
+	const bool is_known = st->cluster_id != FS_CLUSTER_EMPTY || st->seen.verdict == WIRE_SEEN_LOST;
+
+	l->cluster_id = st->cluster_id;
+	if (own == 0 || st->cluster_id == 0 || st->cluster_id == own || !is_known)
+		return 0;
+	return rfs_err_set(err, -ESTALE,
+	                   "the node belongs to another cluster of the same name. If its data directory "
+	                   "is not mounted, mount it. To use the new cluster, restart this program");
+}
+
+void link_note_data(struct link *l)
+{
+	if (l->links->cluster_id == 0 && l->cluster_id != FS_CLUSTER_EMPTY)
+		l->links->cluster_id = l->cluster_id;
+}
+
 int link_take_status(struct link *l, const struct wire_status *st, struct rfs_err *err)
 {
 	const bool was_asked = l->asked_ms != CLIENT_NEVER; /* nodes also send their status unasked */
 
 	l->asked_ms = CLIENT_NEVER;
-	if (check_cluster(l, st, err) != 0)
+	if (check_cluster(l, st, err) != 0 || check_cluster_id(l, st, err) != 0)
 		return err->code;
 	if (was_asked && !l->asked_with_hello)
 		l->round_trip_us = client_exact_us(l->links->core) - l->asked_us + 1;

@@ -25,6 +25,7 @@ struct link {
 	struct client_conn *conn; /* NULL: not connected; the client connects at dial_at_ms */
 	bool up;                  /* the connection is ready: both sides have sent their hello */
 	uint32_t cluster_version; /* the protocol version in the node's last status */
+	uint64_t cluster_id;      /* likewise; see FS_CLUSTER_EMPTY */
 	bool usable;              /* the node is connected and belongs to the client's cluster */
 	bool refuses_reads;       /* the node serves no data, according to its last status */
 	bool lists_mounts; /* the node's status has shown that it may get the reports of mounts (presence.h) */
@@ -86,6 +87,7 @@ struct links {
 	/* Until this time the client connects only to client_opts.likely_leader. */
 	uint64_t others_at_ms;
 	char cluster[CONFIG_NAME_MAX + 1]; /* the cluster's name; "": not known yet */
+	uint64_t cluster_id; /* of the cluster whose data the client has seen; 0: not known yet */
 	/* The body of each status request. It names the client's session and the newest cluster states that the client
 	 * has seen (seen.h), so that the node can check that the cluster still has them. */
 	struct wire_status_request question;
@@ -140,6 +142,8 @@ void link_send_in_turn(struct link *l, enum frame_type type, const void *message
 void link_request_status(struct link *l, uint64_t id);
 /* Request the node's status, unless an earlier status request is still unanswered. */
 void link_ask(struct link *l);
+/* The client has got data from this node, so it accepts no other cluster from now on. */
+void link_note_data(struct link *l);
 /* Update the link from the node's status. Returns RFS_EIDENTITY if the node belongs to another cluster; the caller must
  * then close the link. */
 int link_take_status(struct link *l, const struct wire_status *st, struct rfs_err *err);

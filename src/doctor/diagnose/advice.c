@@ -95,7 +95,7 @@ static void advise_same_rules(struct diagnosis *d)
 		const bool grants = rule->level != ACCESS_NONE;
 
 		(void)snprintf(path, sizeof(path), "%.*s", (int)rule->path.len, rule->path.p);
-		if (access_id_is_key(rule->subject))
+		if (access_id_is_cert(rule->subject))
 			report_elsewhere(d->report, STEP_FIX,
 			                 SHELL_LINE("raftctl", "access",
 			                            grants ? "grant" : "revoke", subject.text,

@@ -186,6 +186,23 @@ static void check_ignored_option(struct diagnosis *d, const struct mount_facts *
 	advise_removing_option(d, m);
 }
 
+static void check_acl(struct diagnosis *d, const struct mount_facts *m)
+{
+	bool has_lists = false;
+
+	for (size_t i = 0; i < d->n_sorted; i++)
+		has_lists |= d->sorted[i]->reachable && d->sorted[i]->status.has_seen_acl;
+	if (!has_lists || !m->status.lacks_acl)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "files have access control lists, but %s lacks the option acl, so it withholds "
+	           "what "
+	           "these lists grant to named users and groups",
+	           m->path);
+	report_task(d->report, STEP_FIX, "add acl to the options of %s, and mount it again",
+	            m->path);
+}
+
 /* ---- the mount ---- */
 
 /* Whether mount `m` has no data from which to serve stale reads while there is no quorum. That is the case if the mount
@@ -307,6 +324,7 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 	check_waiting_calls(d, m);
 	check_lost_locks(d, m);
 	check_ignored_option(d, m);
+	check_acl(d, m);
 	check_saved_copy(d, m);
 	check_hidden_files(d, m);
 	check_root_permissions(d, m);
@@ -382,8 +400,8 @@ static void report_unsafe_mount(struct diagnosis *d, const struct unsafe_mount *
 	report_explained(d->report, STEP_FIX,
 	                 SHELL_LINE("mount", "-i", "-o", "remount,bind,nosuid,nodev", m->path),
 	                 "fixes this until the next mount");
-	report_remark(d->report, "to make it permanent, add nosuid,nodev "
-	                         "to the mount options in /etc/fstab or in its systemd unit");
+	report_remark(d->report, "to make it permanent, remove allow_suid and allow_dev "
+	                         "from the mount options in /etc/fstab or in its systemd unit");
 }
 
 void diagnose_mounts(struct diagnosis *d)

@@ -2,6 +2,7 @@
  * connecting without TLS. */
 #include <stdlib.h>
 #include "../../base/log.h"
+#include "../../config/page_address.h"
 #include "../../model/access_view.h"
 #include "advice.h"
 
@@ -46,12 +47,35 @@ static void report_closed_mount(struct diagnosis *d, const struct mount_facts *m
 	        ADVICE_ON_WORKING_HOST);
 }
 
+/* One warning is enough, because the nodes have the same cluster file. */
+static void check_open_network(struct diagnosis *d)
+{
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		const struct survey_node *n = d->sorted[i];
+
+		if (!n->reachable || !n->status.accepts_plain ||
+		    config_host_is_loopback(n->at.host))
+			continue;
+		report_add(d->report, FINDING_WARNING,
+		           "node %llu accepts connections without TLS, so anyone who reaches %s "
+		           "can read "
+		           "and change all files",
+		           ull(n->at.id), n->at.host);
+		report_explained(d->report, STEP_FIX, SHELL_LITERAL("raftctl cert --help"),
+		                 "shows how to create certificates. Then set the mode in [tls] of "
+		                 "all cluster files to required");
+		return;
+	}
+}
+
 void diagnose_rights(struct diagnosis *d)
 {
 	const size_t warnings_before = d->report->n_warnings;
 
-	if (!survey_is_restricted(d->survey))
+	if (!survey_is_restricted(d->survey)) {
+		check_open_network(d);
 		return;
+	}
 	for (size_t i = 0; d->facts->rights_id != 0 && i < d->facts->n_mounts; i++)
 		if (!may_read_in(d->facts, d->facts->mounts[i].subdir))
 			report_closed_mount(d, &d->facts->mounts[i]);

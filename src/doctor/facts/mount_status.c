@@ -74,6 +74,7 @@ void mount_status_parse(struct mount_status *st, const char *text)
 	               !has_value(text, "reads", "local");
 	st->is_cut_off = st->is_stale || has_value(text, "leader", "none");
 	(void)get_value(text, "ignored_option", st->ignored_option, sizeof(st->ignored_option));
+	st->lacks_acl = has_value(text, "acl", "off");
 	parse_saved(&st->saved, text);
 	parse_link(&st->poor_link, text);
 	parse_list(&st->lost_locks, "open_lost_lock", text);

@@ -24,6 +24,7 @@ struct mount_status {
 	/* Reads may return old data. This is never set for a mount with the option read=local, where that is
 	 * intended. */
 	bool is_stale;
+	bool lacks_acl;          /* it does not enforce access control lists */
 	bool is_cut_off;         /* the mount is stale, or cannot reach a leader */
 	char stale_since[64];    /* when the mount became stale, as the text "since TIME" */
 	char ignored_option[32]; /* a stored read= that the mount ignores, because it lacks ro */

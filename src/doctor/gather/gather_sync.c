@@ -25,7 +25,9 @@ void gather_sync(struct facts *f, struct connection *connection)
 	    !survey_is_restricted(f->survey))
 		return;
 	sync->are_rules_unreadable = own_rights_get(&connection->cluster, &rights) != 0;
-	sync->rules = rights.table;
-	rights.table = NULL;
+	if (rights.table != NULL && access_is_restricted(rights.table)) {
+		sync->rules = rights.table;
+		rights.table = NULL;
+	}
 	own_rights_free(&rights);
 }

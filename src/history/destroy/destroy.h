@@ -23,13 +23,15 @@ struct scrubbing_node {
 	struct wire_backup_report backup;
 };
 
-/* The state of one `raftctl destroy`. The caller sets the members up to `dialog`, and leaves the rest zero. */
+/* The state of one `raftctl destroy`. The caller sets the members up to `must_exist`, and leaves the rest zero. */
 struct destruction {
 	/* The key to destroy, without slashes at its ends. "" is the whole tree. */
 	const char *key;
 	bool is_recursive, deletes_key;
 	struct cluster *cluster;
 	const struct dialog *dialog;
+	/* Fail with -ENOENT if nothing is found, unless an earlier command has destroyed this key. */
+	bool must_exist;
 
 	/* The error of the first failed operation. No more operations are sent after a failure. */
 	int error;
@@ -72,6 +74,7 @@ int destroy_find(struct destruction *f); /* finds the files to destroy, and chan
 bool destroy_needs_recursion(const struct destruction *f);
 /* Warn of each symbolic link at or below the key whose target may be elsewhere, and therefore keeps its values. */
 int destroy_warn_of_links(const struct destruction *f);
+bool destroy_has_found_nothing(const struct destruction *f);
 int destroy_execute(struct destruction *f);
 /* Wait at most `wait_ms` until every node has scrubbed its disk, and fill f->nodes. Does not wait for a node that has
  * been silent for the cluster's timeout. */

@@ -3,6 +3,8 @@
  * The history stores old contents in records called *images*. Freeing a removed file creates new images of it. So all
  * removed files are freed first, and only then are the images emptied. */
 #include <errno.h>
+#include <string.h>
+#include <xxhash.h>
 #include "../../base/check.h"
 #include "../../model/key_table.h"
 #include "destroy_priv.h"
@@ -296,12 +298,26 @@ static void destroy_nameless_images(struct destruction *f)
 	destroy_free_numbers(&nameless);
 }
 
+bool destroy_has_found_nothing(const struct destruction *f)
+{
+	return f->inodes.n == 0 && f->copies.n == 0;
+}
+
 int destroy_execute(struct destruction *f)
 {
-	struct destroy_step scrub = {{.kind = FS_OP_SCRUB}, .f = f};
+	const struct client *client = f->cluster->client;
+	const bool needs_record = f->must_exist && destroy_has_found_nothing(f);
+	struct destroy_step scrub = {{FS_OP_SCRUB, .flags = needs_record ? FS_F_MUST_EXIST : 0},
+	                             .f = f};
 	struct destroy_numbers contents;
 
 	rfs_check(f->error == 0 && f->scrub_index == 0);
+	if (client != NULL && client_protocol_version(client) < FS_VERSION_2_0) {
+		if (needs_record)
+			return -ENOENT;
+	} else if (needs_record || !destroy_has_found_nothing(f)) {
+		scrub.op.destroy.key_hash = XXH3_64bits(f->key, strlen(f->key));
+	}
 	free_files(f);
 	contents = find_all(f);
 	unite_numbers(&contents, &f->inodes);

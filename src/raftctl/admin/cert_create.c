@@ -14,6 +14,7 @@
 #include "../../client/uv/enroll.h"
 #include "../../host/setup/host_tokens.h"
 #include "../../model/access.h"
+#include "../../roster/callers.h"
 #include "../../tls/authority.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
@@ -31,6 +32,7 @@ struct creation {
 	struct config cfg; /* the cluster file that this command uses */
 	struct cert_name who;
 	char groups[ROSTER_GROUPS_BYTES];
+	bool has_access;            /* through its role or its groups */
 	char path[CONFIG_PATH_MAX]; /* the absolute path of `dir` */
 	struct service_dir *dir;
 	char key_pem[ROSTER_PEM_BYTES], key[ROSTER_KEY_BYTES], cert[ROSTER_PEM_BYTES];
@@ -210,18 +212,18 @@ static void list_files_and_nodes(struct creation *c)
 		           n->host, n->port);
 }
 
-/* Add the certificate `name` to each of the comma-separated `groups`. */
-static int join_groups(struct ctl *ctl, const char *name, const char *groups)
+/* Add the certificate `who` to each of the comma-separated `groups`. */
+static int join_groups(struct ctl *ctl, const struct cert_name *who, const char *groups)
 {
 	struct access_change c = {ACCESS_JOIN,
-	                          {access_id_of_name(fs_str_of(name)), .name = fs_str_of(name)}};
+	                          {cert_caller(who, "").id, .name = fs_str_of(who->name)}};
 	struct fs_op op = {.kind = FS_OP_GROUPS_SET};
 	struct buf changes = {0};
 	int status;
 
 	if (tls_context_name(ctl->connection->tls)->role < CERT_ADMIN)
 		return ctl_error(ctl, CTL_REFUSED,
-		                 "--group: permission denied: this needs an admin certificate "
+		                 "cert create: permission denied: this needs an admin certificate "
 		                 "(--cert FILE --key FILE)");
 	for (const char *at = groups; *at != '\0'; at += strspn(at, ",")) {
 		c.member.group = (struct fs_str){at, (uint32_t)strcspn(at, ",")};
@@ -237,18 +239,22 @@ static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 
 static int create_by_hand(struct creation *c, const char *authority, int days)
 {
-	char copy[TLS_PATH_MAX];
+	char copy[TLS_PATH_MAX], groups[ROSTER_GROUPS_BYTES + sizeof(ACCESS_OUTSIDERS)];
 	struct rfs_err err = {0};
 	int status;
 
+	c->who.is_service = c->who.role < CERT_ADMIN &&
+	                    client_protocol_version(c->ctl->cluster->client) >= FS_VERSION_2_0;
 	if (read_authorities(c, c->cfg.tls.ca, &err) != 0 ||
 	    issue_check_trusted(authority, c->cfg.tls.ca, &err) != 0 ||
 	    issue_for_key(authority, &c->who, days, c->key_pem, c->cert, copy, &err) != 0)
 		return cert_report_error(c->ctl, &err);
 	list_files_and_nodes(c);
-	status = write_files(c);
-	if (status == CTL_DONE && c->groups[0] != '\0')
-		status = join_groups(c->ctl, c->who.name, c->groups);
+	(void)snprintf(groups, sizeof(groups), "%s%s",
+	               c->who.is_service ? ACCESS_OUTSIDERS "," : "", c->groups);
+	status = groups[0] != '\0' ? join_groups(c->ctl, &c->who, groups) : CTL_DONE;
+	if (status == CTL_DONE)
+		status = write_files(c);
 	if (status != CTL_DONE)
 		(void)unlink(copy);
 	return status;
@@ -275,6 +281,9 @@ static void print_files(const struct creation *c)
 		           c->who.name, cert_role_name(c->who.role),
 		           c->groups[0] != '\0' ? "groups " : "no groups", c->groups, date.text,
 		           c->path, c->path, c->path, c->path);
+		(void)snprintf(path, sizeof(path), "cert:%s", c->who.name);
+		if (!c->has_access)
+			ctl_offer_grant(c->ctl, stdout, path, c->groups, c->who.role);
 		return;
 	}
 	object = json_pack("{s:s, s:s, s:o, s:s}", "name", c->who.name, "role",
@@ -343,6 +352,7 @@ static int create_service(struct creation *c, const char *name, int days)
 	struct service_owner owner;
 	struct rfs_err err = {0};
 	bool has_roster;
+	int status;
 
 	if (ctl_get_groups(c->ctl, c->groups) != CTL_DONE)
 		return CTL_USAGE;
@@ -355,9 +365,14 @@ static int create_service(struct creation *c, const char *name, int days)
 	if ((has_roster ? cert_check_managed_options(c->ctl)
 	                : cert_find_authority(c->ctl, &c->cfg, authority)) != CTL_DONE)
 		return CTL_USAGE;
-	if (((has_roster || c->groups[0] != '\0') && c->ctl->cluster->client == NULL &&
-	     ctl_open(c->ctl, &err) != 0) ||
-	    create_empty_files(c, owner_text != NULL ? &owner : NULL, has_roster, &err) != 0)
+	c->has_access = c->who.role >= CERT_ADMIN;
+	if ((has_roster || c->groups[0] != '\0' || !c->has_access) &&
+	    c->ctl->cluster->client == NULL && ctl_open(c->ctl, &err) != 0)
+		return cert_report_error(c->ctl, &err);
+	if (!c->has_access &&
+	    (status = ctl_check_new_outsider(c->ctl, c->groups, &c->has_access)) != CTL_DONE)
+		return status;
+	if (create_empty_files(c, owner_text != NULL ? &owner : NULL, has_roster, &err) != 0)
 		return cert_report_error(c->ctl, &err);
 	return has_roster ? create_with_token(c) : create_by_hand(c, authority, days);
 }

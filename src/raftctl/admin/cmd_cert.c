@@ -110,6 +110,45 @@ static void print_config_example(const struct config *cfg, const char *dir)
 	           cfg->name, dir, path, path, path, path, path);
 }
 
+#define HOST_DIR "/etc/raftfs"
+
+static void print_line(struct shell_line line)
+{
+	text_print(stdout, "  %s\n", line.text);
+}
+
+static void print_steps_of_host(const struct config *cfg, const struct config_node *n, const char *dir)
+{
+	const struct shell_arg host = strchr(n->host, ':') != NULL ? shell_format("[%s]", n->host)
+	                                                            : shell_format("%s", n->host);
+	const struct shell_digits id = shell_number(n->id);
+	const struct shell_arg name = shell_format("node-%s", id.text);
+	struct shell_line copy = SHELL_LINE("scp", "-p", shell_format("%s/ca.pem", dir).text,
+	                                    shell_format("%s/%s.pem", dir, name.text).text,
+	                                    shell_format("%s/%s.key", dir, name.text).text);
+
+	if (!n->is_witness)
+		SHELL_ADD(&copy, shell_format("%s/client-main.pem", dir).text,
+		          shell_format("%s/client-main.key", dir).text);
+	SHELL_ADD(&copy, shell_format("root@%s:" HOST_DIR "/tls/", host.text).text);
+	text_print(stdout, "\nTo copy the files of node %s:\n", id.text);
+	print_line(SHELL_LINE("ssh", shell_format("root@%s", n->host).text, "mkdir", "-p", HOST_DIR "/tls"));
+	print_line(SHELL_LINE("scp", cfg->path, shell_format("root@%s:" HOST_DIR "/cluster.toml", host.text).text));
+	print_line(copy);
+	text_print(stdout, "Then, as root on %s:\n", n->host);
+	print_line(SHELL_LINE("chown", "raftfs", shell_format(HOST_DIR "/tls/%s.key", name.text).text));
+	print_line(SHELL_LINE("raftd", "--cluster", HOST_DIR "/cluster.toml", "--id", id.text, "--bootstrap"));
+	print_line(SHELL_LINE("systemctl", "enable", "--now", "--no-block", shell_format("raftd@%s", id.text).text));
+}
+
+/* The cluster file finds the certificates in `dir` by itself. */
+static void print_steps(const struct config *cfg, const char *dir)
+{
+	text_print(stdout, "The cluster file needs no change. Keep ca.key and admin-main.key on this machine only.\n");
+	for (const struct config_node *n = cfg->nodes; n < cfg->nodes + cfg->n_nodes; n++)
+		print_steps_of_host(cfg, n, dir);
+}
+
 /* Issue a certificate for each node, one for raftctl and mounts, and one for administrators. */
 static int issue_all(struct ctl *ctl, const struct config *cfg, const char *dir, int days)
 {
@@ -162,22 +201,37 @@ static int init_run(struct ctl *ctl)
 {
 	const int days = take_days(ctl);
 	const char *dir = ctl->args.operands[1];
-	bool all = ctl_has_option(ctl, OPT_ALL);
+	const bool all = ctl_has_option(ctl, OPT_ALL) || dir == NULL;
+	char default_dir[CONFIG_PATH_MAX];
 	struct config cfg = {0};
 	struct rfs_err err = {0};
+	bool had_table;
 	int status;
 
 	if (days < 0)
 		return CTL_USAGE;
-	if (find_cluster(ctl, &cfg, &err) != 0 || issue_ca(dir, cfg.name, &err) != 0)
+	if (find_cluster(ctl, &cfg, &err) != 0)
+		return cert_report_error(ctl, &err);
+	if (dir == NULL && (cfg.path[0] == '\0' || !config_tls_default_dir(&cfg, default_dir)))
+		return ctl_error(ctl, CTL_USAGE, "without a cluster file, cert init needs DIR");
+	if (dir == NULL)
+		dir = default_dir;
+	if (issue_ca(dir, cfg.name, &err) != 0)
 		return cert_report_error(ctl, &err);
 	status = all ? issue_all(ctl, &cfg, dir, days) : CTL_DONE;
 	if (ctl->args.json && !all)
 		ctl_json_print(ctl_json_with_path("directory", dir,
 		                                  json_pack("{s:s}", "cluster", cfg.name)));
-	else if (status == CTL_DONE && !ctl->args.json)
+	if (status != CTL_DONE || ctl->args.json)
+		return status;
+	had_table = cfg.tls.on || cfg.tls.is_off;
+	if (all && !had_table && cfg.path[0] != '\0')
+		config_tls_load_default(&cfg);
+	if (cfg.tls.on && !had_table)
+		print_steps(&cfg, dir);
+	else
 		print_config_example(&cfg, dir);
-	return status;
+	return CTL_DONE;
 }
 
 /* ---- show ---- */
@@ -309,7 +363,7 @@ static const struct ctl_subcommand rows[] = {
          .options = CTL_OPTION_LIST(OPT_AUTHORITY)},
         {"revoke", roster_run, 1, 1, {OPERAND_CERT}, .usage = "cert revoke NAME"},
         {"show", show_run, 1, 1, {OPERAND_FILE}, .usage = "cert show FILE"},
-        {"init", init_run, 1, 1, {OPERAND_FILE}, .usage = "cert init DIR"},
+        {"init", init_run, 0, 1, {OPERAND_FILE}, .usage = "cert init [DIR]"},
         {"reader",
          issue_run,
          2,
@@ -382,6 +436,8 @@ static const char details[] =
         "ca.pem and cluster.toml into DIR, which can then be moved to any host. The owner of\n"
         "DIR uses it with 'raftctl --cluster DIR/cluster.toml' or 'raftfs --cluster', and both\n"
         "renew the certificate when it is due. renew does so immediately, even after expiry.\n"
+        "A new client or reader has only the access that 'raftctl access grant' gives to it or to\n"
+        "its groups. The rules for everyone do not apply to it.\n"
         "\n"
         "list and revoke are for clusters created with 'raftctl init'. revoke is for a service\n"
         "or a host without a node, and also removes its group memberships and access rules. If\n"
@@ -389,7 +445,7 @@ static const char details[] =
         "\n"
         "For a cluster that is set up by hand:\n"
         "\n"
-        "  raftctl --cluster cluster.toml cert init --all tls\n"
+        "  raftctl --cluster cluster.toml cert init  all certificates, in tls/ beside the file\n"
         "  raftctl cert node tls 4                   for raftd --id 4\n"
         "  raftctl cert witness tls 3                for a witness with the id 3\n"
         "  raftctl cert client tls web1              may read and change keys, and take locks\n"
@@ -398,9 +454,9 @@ static const char details[] =
         "  raftctl cert show tls/node-1.pem\n"
         "\n"
         "init creates a certificate authority in DIR: ca.pem, which every host needs, and\n"
-        "ca.key, which issues certificates and must stay on this machine. With --all, init\n"
-        "also prints the lines for the cluster file. node, client, reader and admin issue a\n"
-        "certificate DIR/ROLE-NAME.pem with its key DIR/ROLE-NAME.key. Existing files are\n"
+        "ca.key, which issues certificates and must stay on this machine. Without DIR, init\n"
+        "implies --all, and prints what to do on each host. node, client, reader and admin issue\n"
+        "a certificate DIR/ROLE-NAME.pem with its key DIR/ROLE-NAME.key. Existing files are\n"
         "never overwritten. show prints a certificate's subject and expiry date.\n"
         "\n"
         "Exit codes: 0 done, and the shown certificate is valid; 1 the file exists, cannot be\n"
@@ -410,7 +466,7 @@ static const char details[] =
 
 const struct ctl_command cmd_cert = {
         .name = "cert",
-        .operands = "create NAME|list|renew DIR|revoke NAME|show FILE|init DIR|ROLE DIR NAME",
+        .operands = "create NAME|list|renew DIR|revoke NAME|show FILE|init [DIR]|ROLE DIR NAME",
         .summary = "create, list, renew, revoke and show TLS certificates",
         .details = details,
         .operands_min = 1,

@@ -58,6 +58,13 @@ static int check_config(struct ctl *ctl)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	if (config_data_directory_has_warning(&cfg, &err))
 		ctl_warn(ctl, "warning: %s", err.msg);
+	for (size_t i = 0; i < cfg.n_nodes; i++) {
+		if (config_tls_check_node(&cfg, &cfg.nodes[i], &err) != 0) {
+			ctl_warn(ctl, "warning: node %" PRIu64 " will not start: %s", cfg.nodes[i].id,
+			         err.msg);
+			break;
+		}
+	}
 	print_config(ctl, &cfg);
 	return CTL_DONE;
 }

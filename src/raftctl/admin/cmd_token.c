@@ -6,6 +6,7 @@
 #include "../../cluster/own_rights.h"
 #include "../../host/setup/host_tokens.h"
 #include "../../model/when.h"
+#include "../core/failed.h"
 #include "../core/offer.h"
 #include "admin.h"
 
@@ -136,15 +137,70 @@ json_t *ctl_json_groups(const char *groups)
 	return list;
 }
 
+static bool has_any_access(const struct access_table *t, struct fs_str name)
+{
+	for (const struct access_rule *rule = t->rules; rule < t->rules + t->n_rules; rule++)
+		if (rule->subject == access_id_of_name(name) && rule->level != ACCESS_NONE)
+			return true;
+	return false;
+}
+
+int ctl_check_new_outsider(struct ctl *ctl, const char *groups, bool *has_grant)
+{
+	struct own_rights rights;
+	const int rc = own_rights_get(ctl->cluster, &rights);
+	bool is_open;
+
+	if (rc != 0)
+		return ctl_failed(ctl, "access rules", rc, false);
+	*has_grant = false;
+	for (const char *at = groups; *at != '\0'; at += strspn(at, ",")) {
+		const struct fs_str group = {at, (uint32_t)strcspn(at, ",")};
+
+		*has_grant |= has_any_access(rights.table, group);
+		at += group.len;
+	}
+	is_open = has_any_access(rights.table, FS_STR(ACCESS_EVERYONE));
+	own_rights_free(&rights);
+	if (!is_open || client_protocol_version(ctl->cluster->client) >= FS_VERSION_2_0)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_NO,
+	                 "with protocol version %u, the new certificate would get the access of "
+	                 "everyone. First finish the upgrade, or revoke that access",
+	                 client_protocol_version(ctl->cluster->client));
+}
+
+void ctl_offer_grant(const struct ctl *ctl, FILE *to, const char *subject, const char *groups,
+                     enum cert_role role)
+{
+	const struct shell_arg who = groups[0] != '\0'
+	                                      ? shell_format("%.*s", (int)strcspn(groups, ","), groups)
+	                                      : shell_format("%s", subject);
+	const struct shell_line grant =
+	        SHELL_LINE("raftctl", "access", "grant", shell_before_name(who.text), who.text,
+	                   role == CERT_READER ? "read" : "write", "DIRECTORY");
+
+	offer_print(to, ctl_on_same_cluster(ctl, grant).text,
+	            "The certificate has no access yet. To give it a directory");
+}
+
 static int create_token(struct ctl *ctl, struct wire_admin *what)
 {
 	struct roster_token listed = {0};
 	struct token token;
 	struct failure f = {0};
+	bool has_grant = true;
+	int status;
 
-	if (host_token_add(ctl->cluster, what, &token, &listed, &f) == 0)
-		print_new_token(ctl, &token, &listed);
-	return ctl_report(ctl, &f);
+	if (what->role < CERT_ADMIN && what->groups[0] != '\0' &&
+	    (status = ctl_check_new_outsider(ctl, what->groups, &has_grant)) != CTL_DONE)
+		return status;
+	if (host_token_add(ctl->cluster, what, &token, &listed, &f) != 0)
+		return ctl_report(ctl, &f);
+	print_new_token(ctl, &token, &listed);
+	if (!has_grant && !ctl->args.json)
+		ctl_offer_grant(ctl, stderr, NULL, what->groups, (enum cert_role)what->role);
+	return CTL_DONE;
 }
 
 int ctl_create_join_command(const struct ctl *ctl, struct cluster *c,
@@ -165,6 +221,7 @@ static int copy_groups(struct ctl *ctl, const struct roster_host *h, char out[RO
 	const uint64_t id = access_id_of_key(h->key);
 	struct own_rights rights;
 	struct buf groups = {0};
+	bool is_closed;
 	size_t len;
 	int rc = own_rights_get(ctl->cluster, &rights);
 
@@ -184,7 +241,13 @@ static int copy_groups(struct ctl *ctl, const struct roster_host *h, char out[RO
 			        h->name, (int)rule->path.len, rule->path.p,
 			        access_level_name(rule->level));
 	}
+	is_closed = len == 0 && access_is_outsider(rights.table, id);
 	own_rights_free(&rights);
+	if (is_closed)
+		return ctl_error(ctl, CTL_NO,
+		                 "%s is in no group, and a token without groups would get the access of "
+		                 "everyone. Use --group",
+		                 h->name);
 	return len < ROSTER_GROUPS_BYTES
 	               ? CTL_DONE
 	               : ctl_error(ctl, CTL_NO, "%s has too many groups for a token", h->name);

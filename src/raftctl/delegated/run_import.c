@@ -14,6 +14,12 @@ int run_import(struct ctl *ctl)
 		return status;
 	if (archive_import(&x, key) == 0)
 		copy_print_counts(ctl, &x, true);
+	if (x.acls > 0)
+		ctl_warn(ctl,
+		         "%s an access control list. Its named users and groups get their access "
+		         "only "
+		         "in a mount with the option acl",
+		         text_count(x.acls, "file has", "files have").text);
 	plan_free(&x.plan);
 	return ctl_report(ctl, &x.failure);
 }

@@ -97,11 +97,6 @@ static void print_other_names(FILE *to, const struct destroy_command *d)
 	            "These files may be copies, but are not destroyed. To destroy them too:");
 }
 
-static bool has_found_nothing(const struct destruction *f)
-{
-	return f->inodes.n == 0 && f->copies.n == 0;
-}
-
 static void print_backups(const struct destroy_command *d)
 {
 	for (const struct scrubbing_node *n = d->f.nodes; n < d->f.nodes + d->f.n_nodes; n++) {
@@ -149,7 +144,7 @@ static void print_report(const struct destroy_command *d)
 {
 	const struct destruction *f = &d->f;
 
-	if (has_found_nothing(f))
+	if (destroy_has_found_nothing(f))
 		text_print(stdout,
 		           "%s: no such key in the current tree or in the history, so there was "
 		           "nothing to destroy.\n",
@@ -224,7 +219,7 @@ static void print_report_json(const struct destroy_command *d)
 	(void)json_object_set_new(o, "destroyed_copies", ctl_list_json("key", &f->copy_names));
 	(void)json_object_set_new(o, "possible_copies", ctl_list_json("key", &f->suspects));
 	(void)json_object_set_new(o, "former_backup_dirs", dirs);
-	(void)json_object_set_new(o, "found", json_boolean(!has_found_nothing(f)));
+	(void)json_object_set_new(o, "found", json_boolean(!destroy_has_found_nothing(f)));
 	ctl_json_set_bytes(o, "key", d->shown, strlen(d->shown));
 	ctl_json_print(o);
 }
@@ -281,7 +276,7 @@ static bool is_confirmed(const struct destroy_command *d)
 	if (ctl_has_option(d->ctl, OPT_YES))
 		return true;
 	print_other_names(stderr, d);
-	if (has_found_nothing(&d->f)) {
+	if (destroy_has_found_nothing(&d->f)) {
 		text_print(stderr,
 		           "Found nothing: %s is not in the current tree or in the history.\n",
 		           sentence_name(d->shown).text);
@@ -311,7 +306,16 @@ static int destroy_values(struct destroy_command *d)
 		return ctl_past_failed(ctl, d->key, rc, false);
 	if (!is_confirmed(d))
 		return ctl_error(ctl, CTL_NO, "nothing was destroyed");
-	if ((rc = destroy_execute(&d->f)) != 0)
+	/* Without --yes, a person has just agreed to go on although nothing was found. */
+	d->f.must_exist = ctl_has_option(ctl, OPT_YES) && !ctl_has_option(ctl, OPT_FORCE);
+	rc = destroy_execute(&d->f);
+	if (rc == -ENOENT)
+		return ctl_error(
+		        ctl, CTL_NO,
+		        "%s: no such key in the current tree or in the history, so nothing was "
+		        "destroyed. If it was deleted while the history was off, add --force",
+		        d->shown);
+	if (rc != 0)
 		return ctl_error(ctl, (enum ctl_exit)ctl_past_failed(ctl, d->key, rc, true),
 		                 "%s: the values have not been destroyed yet. It is safe to run "
 		                 "the command again",
@@ -323,7 +327,7 @@ static int destroy_values(struct destroy_command *d)
 		print_report_json(d);
 	else
 		print_report(d);
-	if (has_found_nothing(&d->f) && !ctl->args.json)
+	if (destroy_has_found_nothing(&d->f) && !d->f.must_exist && !ctl->args.json)
 		text_print(stdout,
 		           "warning: found nothing named %s. If the secret is stored under another "
 		           "key, it still exists.\n",
@@ -361,10 +365,10 @@ static const char details[] =
         "\n"
         "Deletes KEY and erases all its values from the history, including snapshots. Names,\n"
         "sizes, times and authors remain. Each node then scrubs its disk: it deletes its old log\n"
-        "and rewrites its database. This also works if KEY was deleted earlier, or if the\n"
-        "history is off. 'raftctl history forget' does the same, but keeps the current value.\n"
-        "Both need the role admin. They warn if they find nothing, or if KEY is a symbolic link,\n"
-        "whose target is not destroyed. Both need confirmation.\n"
+        "and rewrites its database. This also works if KEY was deleted earlier. If the history\n"
+        "does not have it either, add --force. 'raftctl history forget' does the same, but keeps\n"
+        "the current value. Both need the role admin and confirmation. They warn if KEY is a\n"
+        "symbolic link, whose target is not destroyed.\n"
         "\n"
         "The command lists other names of the same files. It also destroys deleted temporary,\n"
         "swap and backup files that tools made of KEY. Copies that are uncertain or still exist\n"
@@ -379,8 +383,8 @@ static const char details[] =
         "kept_names, former_names, destroyed_copies, possible_copies, nodes, beyond_reach,\n"
         "found and former_backup_dirs.\n"
         "\n"
-        "Exit codes: 0 all nodes have scrubbed their disks; 1 a node has not, KEY is a\n"
-        "directory, or not confirmed; 2 wrong usage; 3 no response from a majority in time;\n"
+        "Exit codes: 0 all nodes have scrubbed their disks; 1 a node has not, KEY is unknown or\n"
+        "a directory, or not confirmed; 2 wrong usage; 3 no response from a majority in time;\n"
         "4 permission denied.\n";
 
 const struct ctl_command cmd_destroy = {

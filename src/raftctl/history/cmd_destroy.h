@@ -8,6 +8,7 @@
 #define CTL_OPTIONS_DESTROY                                                                        \
 	OPTION_FLAG(OPT_RECURSIVE, "for a directory, include everything that was ever in it"),     \
 	        OPTION_FLAG(OPT_R, "the same as --recursive"),                                     \
+	        OPTION_FLAG(OPT_FORCE, "scrub the disks even if KEY is not found"),                \
 	        OPTION_TIME(OPT_WAIT, "SECONDS", 0, 7 * OPTION_DAY_MS,                             \
 	                    "how long to wait for the nodes to scrub (default: 600)")
 

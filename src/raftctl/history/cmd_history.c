@@ -58,13 +58,19 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 		return ctl_report(ctl, &f);
 	if (ctl_check_new_key(ctl, dir) != CTL_DONE)
 		return CTL_USAGE;
+	/* After a typo, the user would believe that the history keeps nothing of the intended directory. */
+	if (change.is_new && mode != PAST_ON && !ctl_has_option(ctl, OPT_CREATE))
+		return ctl_error(
+		        ctl, CTL_NO,
+		        "%s: no such directory, so nothing was changed. To create it with this "
+		        "mode, add --create",
+		        dir);
 	if (history_set_dir_mode(ctl->cluster, &change, &ctl->dialog, &result, &f) != 0)
 		return ctl_report(ctl, &f);
 	(void)ctl_finish_change(ctl, dir, 0, &result, NULL);
-	/* After a typo, the user would otherwise believe that the intended directory has the new mode. */
-	if (change.is_new)
+	if (change.is_new && !ctl_has_option(ctl, OPT_CREATE))
 		ctl_warn(ctl, "%s: created this directory, because it did not exist", dir);
-	else if (mode == PAST_OFF || mode == PAST_METADATA)
+	else if (!change.is_new && (mode == PAST_OFF || mode == PAST_METADATA))
 		(void)ctl_offer_on_cluster(
 		        ctl, CTL_DONE,
 		        SHELL_LINE("raftctl", "history", "forget", "--recursive",
@@ -245,6 +251,7 @@ static const struct ctl_option options[] = {
                       "set: how long to keep changes, such as 90d or 6mo (default: 30d)"),
         OPTION_AMOUNT(OPT_BYTES, "N", PAST_BYTES_MIN, PAST_BYTES_MAX,
                       "set: maximum size of the history, such as 1G (default: 256M)"),
+        OPTION_FLAG(OPT_CREATE, "metadata, off: create DIR if it does not exist"),
         CTL_OPTIONS_DESTROY,
         CTL_OPTION_YES,
         {0},

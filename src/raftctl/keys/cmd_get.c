@@ -19,9 +19,15 @@ static bool ends_with_newline(const struct cluster_value *v)
 
 /* ---- get ---- */
 
+static bool is_public(struct cluster *c, const char *key, struct fs_attr attr)
+{
+	return cluster_close_like_parents(c, key, 0, &attr) == 0 &&
+	       (fs_attr_plain_mode(&attr) & S_IROTH) != 0;
+}
+
 /* Write the value of a key to `file`. After an error, an existing regular file is unchanged. */
-static int write_file( const struct cluster_value *v, const char *file,
-                      struct rfs_err *err)
+static int write_file(struct cluster *c, const char *key, const struct cluster_value *v,
+                      const char *file, struct rfs_err *err)
 {
 	char temporary[CONFIG_PATH_MAX];
 	struct stat old;
@@ -38,6 +44,8 @@ static int write_file( const struct cluster_value *v, const char *file,
 		               : rfs_err_set(err, -errno, "%s: %s", file, rfs_strerror(-errno));
 	rc = cluster_value_write(v, f, &(int){0}, err);
 	if (replace) {
+		if (!there && !is_public(c, key, v->attr))
+			mask |= S_IRWXG | S_IRWXO;
 		(void)fchmod(fileno(f), there ? old.st_mode & 0777 : 0666 & ~mask);
 		return fsdir_finish_file(f, temporary, file, rc, err);
 	}
@@ -52,7 +60,7 @@ static int print_value(struct ctl *ctl, const char *key, struct cluster_value *v
                        struct rfs_err *err)
 {
 	const char *file = ctl_args_option(&ctl->args, OPT_OUT);
-	int rc = file != NULL ? write_file( v, file, err) : 0;
+	int rc = file != NULL ? write_file(ctl->cluster, key, v, file, err) : 0;
 	json_t *o;
 
 	if (rc == 0 && !ctl->args.json && file == NULL) {

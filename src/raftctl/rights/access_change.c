@@ -284,7 +284,8 @@ static void warn_about_other_rules(struct rights *r, const struct change *c,
 	unsigned n = 0;
 
 	if (c->how == FS_ACCESS_GRANT && !subject_is_everyone(c->who.id) && all != NULL &&
-	    all->level >= c->level) {
+	    all->level >= c->level && rights_everyone_includes(t, c->who.id) &&
+	    !rights_token_names_group(r, c->who.name)) {
 		char *path = mem_printf("/%.*s", (int)all->path.len, all->path.p);
 
 		rights_offer(
@@ -358,6 +359,35 @@ static void warn_about_shared_rules_below(struct rights *r, const struct change 
 
 /* ---- the subcommands ---- */
 
+/* A revocation has failed if its subject still has access to the directory, or with --recursive to one below it. */
+static int check_revoked(const struct rights *r, const struct change *c,
+                         const struct access_dir *top)
+{
+	const struct access_table *t = r->own.table;
+	const bool is_recursive = ctl_has_option(r->ctl, OPT_RECURSIVE);
+
+	/* Without a roster, a name without members may be that of a certificate. */
+	if (r->has_roster && !access_id_is_key(c->who.id) && !c->who.is_unknown &&
+	    !rights_has_members(t, c->who.name))
+		return CTL_DONE;
+	for (const struct access_dir *dir = t->dirs; dir < t->dirs + t->n_dirs; dir++) {
+		const bool is_below = access_path_is_below(dir->path, fs_str_of(c->path));
+		const struct access_rule *best = rights_best_rule(t, c->who.id, dir);
+
+		if ((dir != top && !(is_recursive && is_below)) ||
+		    rights_level_for_role(best, c->who.role) == ACCESS_NONE)
+			continue;
+		if (c->who.role >= CERT_ADMIN)
+			return ctl_error(r->ctl, CTL_NO, "%s still has access, because of its role",
+			                 c->who_text.text);
+		return ctl_error(r->ctl, CTL_NO,
+		                 "%s still has access. Revoke the rule for %s in /%.*s too",
+		                 c->who_text.text, subject_text(best->subject, best->name).text,
+		                 (int)best->path.len, best->path.p);
+	}
+	return CTL_DONE;
+}
+
 static int change_rule(struct rights *r, struct change *c)
 {
 	const struct access_dir *dir;
@@ -393,7 +423,7 @@ static int change_rule(struct rights *r, struct change *c)
 		(void)json_object_set_new(o, "changed", json_boolean(c->changed));
 		rights_print_json(r, o);
 	}
-	return CTL_DONE;
+	return c->how == FS_ACCESS_REVOKE ? check_revoked(r, c, dir) : CTL_DONE;
 }
 
 int access_run_grant(struct rights *r)

@@ -9,7 +9,7 @@
 
 static json_t *subject_json(uint64_t id, struct fs_str name, enum access_level level)
 {
-	const char *kind = access_id_is_key(id) ? "certificate" : "group";
+	const char *kind = access_id_is_cert(id) ? "certificate" : "group";
 	json_t *o = json_object();
 
 	ctl_json_set_bytes(o, "who", name.p, name.len);

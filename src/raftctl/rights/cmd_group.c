@@ -170,9 +170,10 @@ static int add_run(struct rights *r)
 		if (cert.role >= CERT_ADMIN)
 			rights_warn(r, "%s has the role %s, to which access rules do not apply",
 			            cert.name, cert_role_name(cert.role));
-		access_change_put(&changes, &(struct access_change){ACCESS_JOIN,
-		                                                    {cert.id, fs_str_of(cert.name),
-		                                                     fs_str_of(group.name)}});
+		access_change_put(&changes,
+		                  &(struct access_change){ACCESS_JOIN,
+		                                          {cert.id, fs_str_of(cert.name),
+		                                           .group = fs_str_of(group.name)}});
 	}
 	if (status == CTL_DONE)
 		status = change_group(r, group.name, &changes, false);

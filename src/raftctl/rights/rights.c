@@ -91,6 +91,20 @@ static const struct access_rule *better_rule(const struct access_rule *a,
 	return a == NULL || (b != NULL && b->level > a->level) ? b : a;
 }
 
+bool rights_everyone_includes(const struct access_table *t, uint64_t id)
+{
+	bool has_members = false;
+
+	for (const struct access_member *m = t->members; m < t->members + t->n_members; m++) {
+		if (access_id_of_name(m->group) != id)
+			continue;
+		if (!access_is_outsider(t, m->id))
+			return true;
+		has_members = true;
+	}
+	return !has_members && !access_is_outsider(t, id);
+}
+
 const struct access_rule *rights_best_rule(const struct access_table *t, uint64_t id,
                                            const struct access_dir *dir)
 {
@@ -100,6 +114,8 @@ const struct access_rule *rights_best_rule(const struct access_table *t, uint64_
 
 	for (size_t i = 0; i < n; i++)
 		best = better_rule(best, access_find_rule(dir, access_id_of_name(groups[i].group)));
+	if (!rights_everyone_includes(t, id))
+		return best;
 	return better_rule(best, access_find_rule(dir, access_id_of_name(FS_STR(ACCESS_EVERYONE))));
 }
 

@@ -29,6 +29,9 @@ int rights_change(struct rights *r, const struct fs_op *op, const char *what, bo
 
 /* ---- what access the rules give ---- */
 
+/* Whether the rules for everyone apply to the certificate `id`, or to a member of the group `id`. They also apply to a
+ * name that the table does not know. */
+bool rights_everyone_includes(const struct access_table *t, uint64_t id);
 /* Returns the rule that gives the group or certificate `id` its highest access level in `dir`, or NULL if no rule
  * applies. That may be a rule for one of its groups, or for everyone. */
 const struct access_rule *rights_best_rule(const struct access_table *t, uint64_t id,

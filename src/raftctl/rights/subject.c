@@ -18,7 +18,7 @@ struct subject_text subject_text(uint64_t id, struct fs_str name)
 {
 	struct subject_text t;
 
-	(void)snprintf(t.text, sizeof(t.text), "%s%.*s", access_id_is_key(id) ? CERT_PREFIX : "",
+	(void)snprintf(t.text, sizeof(t.text), "%s%.*s", access_id_is_cert(id) ? CERT_PREFIX : "",
 	               (int)name.len, name.p);
 	return t;
 }
@@ -108,14 +108,31 @@ static uint64_t id_in_roster(const struct rights *r, const char *name)
 	return 0;
 }
 
+/* The same for a service of a cluster without a roster. */
+static uint64_t id_of_service(const struct rights *r, const char *name)
+{
+	const struct access_table *t = r->own.table;
+	const uint64_t id = access_id_of_service(fs_str_of(name));
+
+	for (size_t i = 0; i < t->n_outsiders; i++)
+		if (t->members[t->n_members + i].id == id)
+			return id;
+	return id == r->own.id ? id : 0;
+}
+
+static uint64_t id_of_listed(const struct rights *r, const char *name)
+{
+	return r->has_roster ? id_in_roster(r, name) : id_of_service(r, name);
+}
+
 int rights_find_cert(const struct rights *r, const char *who, struct subject *s)
 {
 	int status = take_name(r, who, CERT_PREFIX, s);
 
 	if (status != CTL_DONE)
 		return status;
-	if (r->has_roster)
-		s->id = id_in_roster(r, s->name);
+	if (r->has_roster || id_of_listed(r, s->name) != 0)
+		s->id = id_of_listed(r, s->name);
 	if (s->id == 0 && cluster_is_limited(r->ctl->cluster))
 		return ctl_refuse_role(r->ctl, who, CERT_ADMIN);
 	if (s->id == 0)
@@ -137,8 +154,7 @@ int rights_find_subject(struct rights *r, const char *who, struct subject *s)
 		return rights_find_cert(r, who, s);
 	status = rights_find_group(r, who, s);
 	s->role = rights_role_of(r, s->id);
-	if (status != CTL_DONE || !r->has_roster || text_has_prefix(who, GROUP_PREFIX) ||
-	    id_in_roster(r, who) == 0)
+	if (status != CTL_DONE || text_has_prefix(who, GROUP_PREFIX) || id_of_listed(r, who) == 0)
 		return status;
 	if (s->is_unknown)
 		return rights_find_cert(r, who, s);

@@ -192,7 +192,7 @@ static void add_groups(struct completion *c, struct ctl *ctl)
 	for (const struct access_member *m = t->members; m < t->members + t->n_members; m++)
 		add_name(c, m->group.p, m->group.len);
 	for (const struct access_rule *r = t->rules; r < t->rules + t->n_rules; r++)
-		if (!access_id_is_key(r->subject) &&
+		if (!access_id_is_cert(r->subject) &&
 		    r->subject != access_id_of_name(FS_STR(ACCESS_EVERYONE)))
 			add_name(c, r->name.p, r->name.len);
 	own_rights_free(&rights);

@@ -121,7 +121,7 @@ void changed_objects_list(struct changed_objects *co, struct store *s, struct fs
 	if (co->ring == NULL || after < co->after || reply->result.index > co->last)
 		return;
 	rfs_check(co->after <= co->last);
-	if (caller.is_limited && access_is_restricted(store_access_table(s))) {
+	if (caller.is_limited && access_limits(store_access_table(s), caller.id)) {
 		/* The access rules cannot be read from the store while a log entry is half applied, so send no list
 		 * then. That happens when the entry grants a lock to a waiting request, whose reply is sent
 		 * immediately. */

@@ -82,7 +82,19 @@ uint32_t outline_version(const struct outline *o)
 
 bool outline_is_restricted(const struct outline *o)
 {
-	return access_is_restricted(store_access_table(*o->store));
+	const struct access_table *t = store_access_table(*o->store);
+
+	return access_is_restricted(t) || t->n_outsiders > 0;
+}
+
+uint64_t outline_cluster_id(const struct outline *o)
+{
+	return store_cluster_id(*o->store);
+}
+
+bool outline_has_seen_acl(const struct outline *o)
+{
+	return store_has_seen_acl(*o->store);
 }
 
 bool outline_is_unused(const struct outline *o)

@@ -37,6 +37,8 @@ struct outline_totals outline_totals(const struct outline *o);
 
 uint32_t outline_version(const struct outline *o); /* the cluster's protocol version */
 bool outline_is_restricted(const struct outline *o);
+uint64_t outline_cluster_id(const struct outline *o);
+bool outline_has_seen_acl(const struct outline *o);
 bool outline_is_unused(const struct outline *o);
 
 /* These behave like the store_*() functions with the corresponding names. */

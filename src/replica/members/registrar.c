@@ -213,7 +213,8 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 	roster_encode(next, &b);
 	op.roster.data = b.data;
 	op.roster.data_len = (uint32_t)b.len;
-	roster_put_group_changes(trust_applied(rg->trust), next, store_access_table(core_store(rg->core)), &groups);
+	roster_put_group_changes(trust_applied(rg->trust), next, store_access_table(core_store(rg->core)),
+	                         store_version(core_store(rg->core)) >= FS_VERSION_2_0, &groups);
 	op.roster.changes = groups.data;
 	op.roster.changes_len = (uint32_t)groups.len;
 	changes_add_own(rg->changes, &op);

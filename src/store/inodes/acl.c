@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 #include "../../model/acl.h"
+#include "../access.h"
 #include "xattr.h"
 
 /* Read an access control list of an inode. 1: *a is the list; 0: the inode has none. */
@@ -34,6 +35,10 @@ static int write_list(struct store *s, struct store_inode *n, const char *name, 
 	rc = store_xattr_put(
 	        s, n, &(struct record_xattr){fs_str_of(name), list->data, (uint32_t)list->len}, 0);
 	buf_free(&own);
+	if (rc == 0 && acl_kind_of(fs_str_of(name)) == ACL_ACCESS) {
+		n->attr.acl_limits = acl_limits(a);
+		s->has_seen_acl = true;
+	}
 	return rc;
 }
 
@@ -49,6 +54,7 @@ static int set_access_list(struct store *s, const struct fs_op *op, struct store
 	if (a->n > 0 && (op->flags & FS_F_KILL_SGID) != 0)
 		mode &= ~(uint32_t)S_ISGID;
 	*changed = true;
+	n->attr.acl_limits = 0;
 	if (minimal)
 		*changed = store_xattr_remove(s, n, op->xattr.name);
 	else if ((rc = write_list(s, n, ACL_XATTR_ACCESS, a)) != 0)
@@ -105,6 +111,33 @@ void store_acl_inherit(struct store *s, const struct store_inode *dir, uint32_t 
 		(void)write_list(s, n, ACL_XATTR_DEFAULT, &a);
 	if (!acl_inherit(&a, &n->attr.mode))
 		(void)write_list(s, n, ACL_XATTR_ACCESS, &a);
+}
+
+uint64_t store_acl_limits_of(struct engine_bytes xattrs)
+{
+	struct reader r = reader_of(xattrs.p, xattrs.len);
+	struct record_xattr x;
+	struct acl a;
+
+	while (record_next_xattr(&r, &x))
+		if (acl_kind_of(x.name) == ACL_ACCESS && acl_get(&a, x.value, x.value_len) == 0)
+			return acl_limits(&a);
+	return 0;
+}
+
+uint64_t store_acl_find_limits(struct store *s, uint64_t ino)
+{
+	const struct record_key k = record_key(RECORD_XATTRS, ino, 0);
+	struct engine_bytes xattrs;
+	const uint64_t limits = store_state_get(s, &k, &xattrs) == 1 ? store_acl_limits_of(xattrs) : 0;
+
+	s->has_seen_acl |= limits != 0;
+	return limits;
+}
+
+bool store_has_seen_acl(const struct store *s)
+{
+	return s->has_seen_acl;
 }
 
 const char *store_acl_check(const struct record_xattr *x, struct store_acl_facts *f)

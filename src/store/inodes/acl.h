@@ -20,4 +20,8 @@ struct store_acl_facts {
 };
 const char *store_acl_check(const struct record_xattr *x, struct store_acl_facts *f);
 
+/* Return fs_attr.acl_limits: for a record of extended attributes, and for an inode. */
+uint64_t store_acl_limits_of(struct engine_bytes xattrs);
+uint64_t store_acl_find_limits(struct store *s, uint64_t ino);
+
 #endif

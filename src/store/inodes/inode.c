@@ -8,6 +8,7 @@
 #include "../older/history.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
+#include "acl.h"
 #include "quota.h"
 #include "zones.h"
 
@@ -32,7 +33,12 @@ int store_inode_read(struct store *s, uint64_t ino, int absent, struct store_ino
 	if (rc <= 0)
 		return rc == 0 ? absent : rc;
 	bad = record_get_inode(v, ino, n);
-	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : 0;
+	if (bad != NULL)
+		return store_fail_record(s, record_key_bytes(&k), bad);
+	if (n->xattrs == 0)
+		return 0;
+	n->attr.acl_limits = store_acl_find_limits(s, ino);
+	return store_status(s);
 }
 
 void store_inode_save(struct store *s, struct store_inode *n)

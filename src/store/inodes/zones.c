@@ -83,7 +83,7 @@ const struct access_view *store_view_of(struct store *s, struct fs_caller caller
 	struct store_zones *z = s->zones;
 	struct store_view *v;
 
-	if (!caller.is_limited || !access_is_restricted(z->table))
+	if (!caller.is_limited || !access_limits(z->table, caller.id))
 		return NULL;
 	HASH_FIND(hh, z->views, &caller.id, sizeof(caller.id), v);
 	if (v != NULL)

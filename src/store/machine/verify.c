@@ -477,8 +477,8 @@ static const char *check_settings_record(struct verify *v, const struct store_wa
 	const uint64_t setting = w->key.first;
 
 	(void)v;
-	if (setting > SETTING_BACKUP_POLICY ||
-	    (setting != SETTING_OWN_COMPACTED && w->key.second != 0))
+	if (setting > SETTING_DESTROYED ||
+	    (setting != SETTING_OWN_COMPACTED && setting != SETTING_DESTROYED && w->key.second != 0))
 		return "number out of range";
 	if (setting == SETTING_BACKUP_POLICY)
 		return w->value.len <= FS_BACKUP_POLICY_BYTES_MAX ? NULL : "the value is too long";

@@ -2,8 +2,10 @@
 #include "past_rights.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include "../inodes/inode.h"
 
 struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file)
@@ -77,8 +79,10 @@ static bool put_in_front(const char *begin, char **at, struct fs_str name)
  * The level is lowered if the file or one of its directories has come under stricter rules since (level_since()).
  * Overwrites *file.
  *
- * The path is built upwards, until a directory is reached that is in the table of access rules. */
-static enum access_level level_of_place(struct past_tree *t, struct past_inode *file)
+ * The path is built upwards, until a directory is reached that is in the table of access rules. The rules below that
+ * one belong to other directories, which have got these names later. They open no contents (`of_contents`). */
+static enum access_level level_of_place(struct past_tree *t, struct past_inode *file,
+                                        bool of_contents)
 {
 	const struct access_table *table = store_access_table(t->s);
 	char path[2 * FS_PATH_BYTES_MAX + 2], *const end = path + sizeof(path), *at = end;
@@ -102,6 +106,8 @@ static enum access_level level_of_place(struct past_tree *t, struct past_inode *
 		    store_past_inode(t, file->n.parent, file) != 0)
 			return ACCESS_NONE;
 	}
+	if (of_contents && access_level_of_dir(t->s->view, dir) < ACCESS_READ)
+		return ACCESS_NONE;
 	if (dir->path.len > 0 && !put_in_front(path, &at, dir->path))
 		return ACCESS_NONE;
 	return MIN(level, access_level_of_path(t->s->view,
@@ -129,7 +135,7 @@ static bool knows_later_zones(const struct past_tree *t, const struct store_inod
 
 /* The caller's access level for an old inode, from the access rules for that inode alone. Unlike store_past_level(),
  * this function ignores whether the caller may read the inode's directory. Overwrites *file. */
-static enum access_level find_level(struct past_tree *t, struct past_inode *file)
+static enum access_level find_level(struct past_tree *t, struct past_inode *file, bool of_contents)
 {
 	const enum access_level lowest = lowest_level(t, file);
 	enum access_level level;
@@ -137,7 +143,7 @@ static enum access_level find_level(struct past_tree *t, struct past_inode *file
 	if (lowest >= ACCESS_READ || !knows_later_zones(t, &file->n) ||
 	    access_find_ino(store_access_table(t->s), file->n.attr.ino) != NULL)
 		return lowest;
-	level = level_of_place(t, file);
+	level = level_of_place(t, file, of_contents);
 	return level >= ACCESS_READ ? level : lowest;
 }
 
@@ -152,10 +158,11 @@ static bool is_in_readable_dir(struct past_tree *t, const struct store_inode *n,
 		return store_past_dentry(t, n->parent, n->cookie, &d) == 0 &&
 		       d.ino == n->attr.ino &&
 		       access_level_of_key(t->s->view, d.key) >= ACCESS_READ;
-	return store_past_inode(t, n->parent, dir) == 0 && find_level(t, dir) >= ACCESS_READ;
+	return store_past_inode(t, n->parent, dir) == 0 && find_level(t, dir, false) >= ACCESS_READ;
 }
 
-enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file)
+static enum access_level level_of(const struct past_tree *t, const struct past_inode *file,
+                                  bool of_contents)
 {
 	enum access_level level = lowest_level(t, file);
 	struct past_inode other;
@@ -167,9 +174,35 @@ enum access_level store_past_level(const struct past_tree *t, const struct past_
 		return level;
 	store_past_open_same(t, &own);
 	other = *file;
-	level = find_level(&own, &other);
+	level = find_level(&own, &other, of_contents);
 	if (level < ACCESS_STAT && is_in_readable_dir(&own, &file->n, &other))
 		level = ACCESS_STAT;
 	store_past_close(&own);
 	return level;
+}
+
+enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file)
+{
+	return level_of(t, file, false);
+}
+
+bool store_past_may_read(const struct past_tree *t, const struct past_inode *file)
+{
+	struct store *s = t->s;
+	const struct access_table *table = store_access_table(s);
+	const struct access_view *present = s->view;
+	const struct fs_caller caller = s->origin.caller;
+	struct access_view *earlier;
+	bool may_read;
+
+	if (level_of(t, file, !S_ISDIR(file->n.attr.mode)) < ACCESS_READ)
+		return false;
+	if (!caller.is_limited || file->changed_at == 0 || S_ISDIR(file->n.attr.mode) ||
+	    access_last_grant(table, caller.id) < file->changed_at)
+		return true;
+	s->view = earlier = access_view_before(table, caller.id, file->changed_at);
+	may_read = level_of(t, file, true) >= ACCESS_READ;
+	s->view = present;
+	free(earlier);
+	return may_read;
 }

@@ -11,5 +11,7 @@
 struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file);
 /* The access level of the current caller for an inode of the old tree `t`. */
 enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file);
+/* Whether the caller may read its contents. A grant opens no version that was gone by then. */
+bool store_past_may_read(const struct past_tree *t, const struct past_inode *file);
 
 #endif

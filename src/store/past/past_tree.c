@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include "../../model/exact.h"
 #include "../../model/key_table.h"
+#include "../inodes/acl.h"
 #include "../inodes/file.h"
 #include "../inodes/zones.h"
 #include "../records/notes.h"
@@ -145,6 +146,21 @@ static int fail_record(struct past_tree *t, struct past_subject of, const char *
 	return store_fail_record(t->s, record_key_bytes(&k), bad);
 }
 
+/* Extended attributes that the history has not kept may have included any access control list. */
+static int find_acl_limits(struct past_tree *t, struct store_inode *n)
+{
+	const struct past_subject of = {RECORD_XATTRS, n->attr.ino, 0};
+	struct record_image image;
+
+	if (n->xattrs == 0)
+		return 0;
+	if (store_past_record(t, of, &image) != 0)
+		return STORE_FAILED;
+	n->attr.acl_limits = image.state == IMAGE_KEPT ? store_acl_limits_of(image.value)
+	                                               : FS_ACL_EXISTS | S_IRWXG | S_IRWXO;
+	return 0;
+}
+
 int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 {
 	const struct past_subject of = {RECORD_INODE, ino, 0};
@@ -157,10 +173,11 @@ int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 	if (image.state == IMAGE_ABSENT)
 		return -ENOENT;
 	out->state = image.state;
+	out->changed_at = image.first_change;
 	out->is_busy = out->lacks_mode = false;
 	bad = image.state == IMAGE_KEPT ? record_get_inode(image.value, ino, &out->n)
 	                                : record_get_inode_head(image.value, ino, &out->n, &head);
-	return bad != NULL ? fail_record(t, of, bad) : 0;
+	return bad != NULL ? fail_record(t, of, bad) : find_acl_limits(t, &out->n);
 }
 
 /* Whether the record `of` is the same at the requested log index (t->between) as at the history point before that

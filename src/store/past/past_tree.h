@@ -28,6 +28,8 @@ struct past_inode {
 	/* A small file is stored inside its inode. For such a file, this says whether the history has kept the
 	 * content. */
 	enum image_state state;
+	uint64_t
+	        changed_at; /* the log index of the next change after this version; 0: there is none */
 	/* Set only by a read at a log index between two history points. The directory has changed both before and after
 	 * that index, so its times and its list of names are not known. */
 	bool is_busy;

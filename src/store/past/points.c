@@ -230,6 +230,13 @@ bool store_is_unused(const struct store *s)
 	return s->settings.mode == PAST_INHERIT && s->m.next_ino == FS_ROOT_INO + 1;
 }
 
+uint64_t store_cluster_id(const struct store *s)
+{
+	if (s->founded_ns != 0)
+		return s->founded_ns;
+	return store_is_unused(s) ? FS_CLUSTER_EMPTY : FS_CLUSTER_OLD;
+}
+
 uint64_t store_point_owner(const struct record_point *p)
 {
 	const struct record_stamp *by = &p->stamp;
@@ -298,6 +305,8 @@ const char *store_settings_load(struct store *s, const struct store_walk *w, voi
 	const char *bad;
 
 	(void)ctx;
+	if (w->key.first == SETTING_FOUNDED)
+		return record_get_numbers(w->value, &s->founded_ns, sizeof(s->founded_ns));
 	if (w->key.first != SETTING_HISTORY)
 		return NULL;
 	bad = record_get_numbers(w->value, &s->settings,

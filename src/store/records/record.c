@@ -559,8 +559,12 @@ void record_put_reply(struct buf *b, const struct record_reply *r)
 	buf_put_u64(b, r->res.value);
 	buf_put_u32(b, (uint32_t)r->res.err);
 	buf_put_u8(b, r->res.has_attr ? 1 : 0);
-	if (r->res.has_attr)
-		fs_attr_put(b, &r->res.attr);
+	if (r->res.has_attr) {
+		struct fs_attr stored = r->res.attr;
+
+		stored.acl_limits = 0; /* it is no part of the replicated state */
+		fs_attr_put(b, &stored);
+	}
 	buf_put_u32(b, r->res.data_len);
 	buf_put(b, r->res.data, r->res.data_len);
 }

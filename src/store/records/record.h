@@ -198,6 +198,8 @@ enum record_setting {
 	SETTING_COMPACTED = 1,     /* watch_backlog/compaction.c: a revision for all callers */
 	SETTING_OWN_COMPACTED = 2, /* the same for the certificate with the second number */
 	SETTING_BACKUP_POLICY = 3, /* bytes that the store keeps for raftctl */
+	SETTING_FOUNDED = 4,       /* store_cluster_id() */
+	SETTING_DESTROYED = 5,     /* the hash of a destroyed key; the second number is its low 16 bits */
 };
 
 /* Record Q: a quota. Number 0 is for the whole cluster; all others are for directory trees. */

@@ -49,7 +49,9 @@ struct store {
 	 * This is a cached copy of the field `content` of the root directory's inode. It is 0 until that field is
 	 * read. */
 	uint64_t root_content;
-	size_t snapshots; /* how many Raft snapshots of this store are open */
+	uint64_t founded_ns; /* see store_cluster_id(); 0: it has no record */
+	bool has_seen_acl;   /* see store_has_seen_acl() */
+	size_t snapshots;    /* how many Raft snapshots of this store are open */
 	struct {
 		struct buf conf;
 		struct raft_pos pos;

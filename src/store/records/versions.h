@@ -117,6 +117,10 @@ enum store_feature {
 	FEATURE_FENCES = FS_VERSION_2_0,
 	/* In earlier protocol versions, an inode does not record when it was last truncated or overwritten. */
 	FEATURE_TRUNCATED_AT = FS_VERSION_2_0,
+	/* In earlier protocol versions, the access rules do not record when a grant was made. */
+	FEATURE_GRANT_TIMES = FS_VERSION_2_0,
+	/* In earlier protocol versions, a new cluster does not record when it was founded. */
+	FEATURE_FOUNDED = FS_VERSION_2_0,
 };
 
 #endif

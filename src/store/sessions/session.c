@@ -15,6 +15,7 @@
 #include "../../model/etcd.h"
 #include "../../model/object.h"
 #include "../footprint.h"
+#include "../inodes/acl.h"
 
 struct store_session {
 	uint64_t id;
@@ -216,6 +217,8 @@ static int return_stored_reply(struct store *s, const struct store_session *ses,
 	buf_put(&s->out, r.res.data, r.res.data_len);
 	*res = r.res;
 	res->data = s->out.data;
+	if (res->has_attr)
+		res->attr.acl_limits = store_acl_find_limits(s, res->attr.ino);
 	return res->err;
 }
 

@@ -31,7 +31,7 @@ int fetch_names(struct fetch *f, struct rfs_err *err)
 		manifest_add(&f->files, (struct entry){mem_strdup(path),
 		                                       {a->mode, a->uid, a->gid},
 		                                       .stamp = stamp_source(a),
-		                                       .source_mode = a->mode});
+		                                       .source_mode = fs_attr_plain_mode(a)});
 	}
 	manifest_sort(&f->files);
 	return 0;

@@ -289,7 +289,8 @@ def test_merge_carries_restrictions_over_and_only_lists_grants(env):
         equal(re.findall("app|new", d.ctl("group", "list", "web")), ["new"], "the members of the group")
         for key, code in ("vault/key", 1), ("vault/moved", 1), ("shut/f", 1), ("shut/public/f", 0):
             d.ctl("get", key)
-            d.ctl("access", "check", "app", key, "read", code=code)
+            d.ctl("access", "check", "everyone", key, "read", code=code)
+            d.ctl("access", "check", "app", key, "read", code=1)
         d.ctl("group", "add", "web", "app")
         check("nothing to change" in d.ctl("merge", env.dir / "old", "--after", common, "--yes"), "a second merge revoked a later grant")
 

@@ -29,6 +29,7 @@ def test_50_hosts_join_with_one_token_at_once_and_the_51st_is_refused(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         nodes = a, _, _ = cluster.grow("a", "b", "c")
         a.ctl("set", "color", "blue")
+        a.ctl("access", "grant", "web", "write", "/")
         _, token = invite(a, "--uses", 50, "--group", "web")
         hosts = [cluster.host(f"h{i}").launch("join", nodes[i % 3].address, token, "--mount-only", "--name", "web",
                                               "--wait", f"{slow(60):.0f}s")
@@ -127,14 +128,16 @@ def test_the_commands_of_the_recipe_for_cloud_init_mount_the_directory(env):
             hosts.append(Host(env.dir, name, network.inside(name)))
         a, web = hosts
         a.set_up("raftctl init --listen 10.0.0.1:7001")
-        a.type("raftctl set color blue")
-        token = token_in(a.type(block_of(PAGE, "raftctl token create")[0], "raftctl join 10.0.0.1:7001"))
+        a.type("raftctl set web/color blue")
+        create, grant = block_of(PAGE, "raftctl token create")
+        token = token_in(a.type(create, "raftctl join 10.0.0.1:7001"))
+        a.type(grant)
         recipe = "\n".join(block_of(PAGE, "#cloud-config")).replace("TOKEN", token)
         path, mode, content, command = re.fullmatch(
             r'#cloud-config\nwrite_files:\n- path: (.*)\npermissions: "(.*)"\ncontent: (.*)\nruncmd:\n- (.*)', recipe).groups()
         web.type(f"printf %s {content} > {path} && chmod {mode} {path}")
         check(token not in web.set_up(command), "the log shows the token")
-        web.type("cat /mnt/raft/color", "blue")
+        web.type("cat /mnt/raft/web/color", "blue")
 
         web.procs[-1].terminate(30)
         web.type(f"rm {path}")

@@ -10,7 +10,7 @@ from etcdctl import Etcdctl
 from file_calls import write
 from handovers import raftfs_of
 from harness import FULL, Cluster, Proc, check, equal, free_ports, limit, program, run, slow, text_of, wait_for
-from hosts import Hosts
+from hosts import OPEN_TOML, Hosts, bootstrap
 from managed import ManagedCluster
 
 
@@ -234,13 +234,14 @@ def test_a_node_waits_for_a_late_address_and_refuses_a_name_for_loopback(env):
 
         def describe(*nodes):
             tables = (f'[[node]]\nid = {i + 1}\nhost = "{host}"\nport = 7001\n' for i, host in enumerate(nodes))
-            toml.write_text('[cluster]\nname = "e2e"\n' + "".join(tables))
+            toml.write_text('[cluster]\nname = "e2e"\n' + "".join(tables) + OPEN_TOML)
 
         def check_refused(argv, why):
             done = run(argv, env.dir)
             check(done.returncode == 2 and why in text_of(done), f"{argv}: exit code {done.returncode}: {text_of(done)}")
 
         describe("10.77.0.9")
+        bootstrap(toml, 1)
         node = Proc("raftd", raftd, env.dir / "late.log")
         wait_for(lambda: "does not have the node's address 10.77.0.9" in node.said(), 10, "the reason")
         hosts.ip("a", "addr add 10.77.0.9/24 dev eth0")

@@ -6,7 +6,7 @@ import shlex
 
 from certificates import openssl, shorten_certificate
 from harness import Cluster, Proc, check, equal, limit, program, run, slow, text_of, wait_for
-from hosts import command
+from hosts import OPEN_TOML, bootstrap, command
 from managed import ManagedCluster
 from nat import NatHosts
 from witnesses import wait_settled
@@ -169,7 +169,8 @@ def test_a_cluster_file_and_raftd_name_announced_addresses(env):
         for id in (1, 2):
             (env.dir / str(id)).mkdir()
             (env.dir / f"{id}/cluster.toml").write_text('[cluster]\nname = "nat"\n' + "".join(
-                f'[[node]]\nid = {n}\nhost = "0.0.0.0"\nport = 7001\nadvertise = "{hosts.address(n)}"\n' for n in (1, 2)))
+                f'[[node]]\nid = {n}\nhost = "0.0.0.0"\nport = 7001\nadvertise = "{hosts.address(n)}"\n' for n in (1, 2)) + OPEN_TOML)
+            bootstrap(env.dir / f"{id}/cluster.toml", id)
             Proc(f"raftd {id}", [*hosts.inside(id), program("raftd"), "--cluster", env.dir / f"{id}/cluster.toml", "--id", id],
                  env.dir / f"node{id}.log")
 
@@ -224,7 +225,8 @@ def test_a_name_is_served_on_all_its_addresses_also_on_a_late_one(env):
         cluster.network.ip("a", "addr add fd00:77::1/64 dev eth0 nodad")
         with Cluster(env.dir / "cluster", n=1, start=False) as plain:
             plain.toml.write_text('[cluster]\nname = "both"\n[[node]]\nid = 1\nhost = "both.test"\nport = 7001\n'
-                                  'api_host = "both.test"\napi_port = 2379\nmetrics_host = "both.test"\nmetrics_port = 9001\n')
+                                  'api_host = "both.test"\napi_port = 2379\nmetrics_host = "both.test"\nmetrics_port = 9001\n' + OPEN_TOML)
+            bootstrap(plain.toml, 1)
             plain.inside = lambda _: [*a.inside, "unshare", "-m", "sh", "-c", f'mount --bind {env.dir}/hosts /etc/hosts; exec "$@"', "sh"]
             plain.start()
             wait_for(lambda: "leader of term" in plain.nodes[1].said(), 20, "the node to lead")

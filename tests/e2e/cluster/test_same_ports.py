@@ -3,6 +3,7 @@
 import json
 
 from harness import equal, program, run, text_of
+from hosts import OPEN_TOML, bootstrap
 
 A, B = 'host = "192.0.2.1"\nport = 7001', 'host = "192.0.2.2"\nport = 7001'
 
@@ -41,7 +42,8 @@ def test_the_page_does_not_look_for_another_node_at_its_own_address(env):
     """The node runs in a network namespace, in which the other node cannot be reached."""
     file = env.dir / "cluster.toml"
     file.write_text('[cluster]\nname = "two"\ndata_directory = "data"\n' + "".join(
-        f"[[node]]\nid = {id}\n{node}\nmetrics_port = 9001\n" for id, node in enumerate((A, B), 1)))
+        f"[[node]]\nid = {id}\n{node}\nmetrics_port = 9001\n" for id, node in enumerate((A, B), 1)) + OPEN_TOML)
+    bootstrap(file, 1)
     script = """ip link set lo up; ip address add 192.0.2.1/32 dev lo
                 "$0" --cluster "$1" --id 1 >&2 &
                 until curl -fs --noproxy '*' http://127.0.0.1:9001/api/status; do kill -0 $!; sleep 0.1; done"""

@@ -133,6 +133,7 @@ def test_a_service_and_a_client_from_before_the_standby_find_it(env):
         a = cluster.host("a").init()
         a.ctl("cert", "create", "early", "--out", env.dir / "early")
         created = time.time()
+        a.ctl("access", "grant", "early", "read", "/")
         web = cluster.host("web").join(a.invite(), "--mount-only")
         web.stop()
         d, = join_standbys(cluster, a, "d")

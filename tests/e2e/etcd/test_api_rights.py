@@ -38,6 +38,7 @@ def check_denied(message, key):
 # ---- checks for each node ----
 
 def check_open_cluster(app, other):
+    """`app` has the access of everyone."""
     lease = other.call("lease/grant", TTL=600)["ID"]
     app.put(b"shared", lease=lease)
     equal(app.call("lease/keepalive", ID=lease)["result"]["TTL"], "600", "TTL of another's lease")
@@ -199,14 +200,17 @@ def test_a_limited_certificate_gets_nothing_from_closed_directories(env):
             address, port = api_address(host)
             return kind(port, tls_of(directory), address)
         admin, apps = connect(Api, a, a.tls), [connect(Limited, host, env.dir / "app") for host in hosts]
-        for app in apps:
-            check_open_cluster(app, connect(Api, a, env.dir / "other"))
+        plain = cluster.host("plain").join(a.invite("--role", "client"), "--mount-only")
+        for host in hosts:
+            check_open_cluster(connect(Limited, host, plain.tls), connect(Api, a, env.dir / "other"))
 
+        for rule in "write app", "read conf", "read zoo":
+            a.ctl("access", "grant", "app", *rule.split())
         start = admin.put(b"secret/pw", MARKER)
         put_all(admin, CLOSED, MARKER)
         put_all(admin, OPEN, b"open")
         os.symlink("../secret", a / "app/link")
-        for rule in "grant app write app", "grant app read conf", "grant app read zoo", "revoke app app/private", "revoke everyone /":
+        for rule in "revoke app app/private", "revoke everyone /":
             a.ctl("access", *rule.split())
         for app in apps:
             check_ranges(app)

@@ -31,6 +31,7 @@ def test_tls_chooses_the_protocol_and_a_revocation_closes_connections(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         node = cluster.host("a").init("--listen", f"127.0.0.2:{free_ports(1)[0]}")
         node.ctl("cert", "create", "app", "--out", env.dir / "app")
+        node.ctl("access", "grant", "app", "write", "/")
         host, port = api_address(node)
         for offered, chosen in (["h2"], "h2"), (["h2", "http/1.1"], "http/1.1"), (["other"], None):
             tls = tls_of(node.tls)
@@ -41,7 +42,7 @@ def test_tls_chooses_the_protocol_and_a_revocation_closes_connections(env):
             value = os.urandom(MIB)
             app.put(b"k", value)
             stream = renewing_stream(app)
-            node.ctl("cert", "revoke", "app")
+            node.ctl("cert", "revoke", "app", "--yes")
             equal(code_at_the_end(stream), "UNAVAILABLE", "the end of a revoked client's stream")
             equal(app.error("KV/Range", key=b"k")[0], "UNAVAILABLE", "a revoked client's next request")
             equal(admin.get(key=b"k") == [(b"k", value)], True, "another client reads the value")

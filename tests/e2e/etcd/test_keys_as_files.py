@@ -47,23 +47,24 @@ def read_errno(path):
 
 # ---- modes ----
 
-def test_other_users_cannot_read_the_keys_of_grpc(env):
+def test_other_users_cannot_read_new_keys(env):
     with served(env) as (cluster, etcd):
         m = cluster.mount("a", "allow_other,acl")
         (m / "open").mkdir()
         os.setxattr(m / "open", DEFAULT, acl(f"u::rwx,u:{ANN}:rwx,g::rwx,m::rwx,o::rwx"))
-        cluster.api(1).put(b"json/key", b"public")
-        for key in b"/new/hidden-name", b"top", b"open/key", b"json/key", b"top/":
+        cluster.api(1).put(b"json/key", b"secret")
+        (m / "public").write_text("public")
+        for key in b"/new/hidden-name", b"top", b"open/key", b"public", b"top/":
             etcd.put(key, b"secret")
         cluster.api(1).put(b"new//from-json", b"secret")
         equal([rights(m / path)[0] for path in ("new", "new/hidden-name", "top", "json", "json/key", ".raft/keys/top%2F")],
-              [0o700, 0o600, 0o600, 0o755, 0o644, 0o600], "modes")
-        closed = ["new/hidden-name", "top", "open/key", ".raft/keys", ".raft/keys/new%2F%2Ffrom-json", ".raft/history/now/top"]
-        equal(as_ann(m, lambda: [read_errno(path) for path in ["json/key", *closed]]), str(["ok"] + ["EACCES"] * len(closed)),
+              [0o700, 0o600, 0o600, 0o700, 0o600, 0o600], "modes")
+        closed = ["new/hidden-name", "top", "json/key", "open/key", ".raft/keys", ".raft/keys/new%2F%2Ffrom-json", ".raft/history/now/top"]
+        equal(as_ann(m, lambda: [read_errno(path) for path in ["public", *closed]]), str(["ok"] + ["EACCES"] * len(closed)),
               "what another user can open")
         seen, events = as_ann(m, lambda: open(".raft/events").read()), (m / ".raft/events").read_text()
         for name in "hidden-name", "from-json":
-            check(name in events and name not in seen and "json/key" in seen, f"{name} in the events: {events} and {seen}")
+            check(name in events and name not in seen and "public" in seen, f"{name} in the events: {events} and {seen}")
 
 
 def test_settings_choose_the_mode_and_the_owner(env):
@@ -71,7 +72,7 @@ def test_settings_choose_the_mode_and_the_owner(env):
         m = cluster.mount()
         etcd.put(b"dir/key")
         cluster.api(1).put(b"json")
-        equal([rights(m / path) for path in ("dir", "dir/key", "json")], [(0o750, 7, 8), (0o640, 7, 8), (0o644, 0, 0)], "rights")
+        equal([rights(m / path) for path in ("dir", "dir/key", "json")], [(0o750, 7, 8), (0o640, 7, 8), (0o640, 7, 8)], "rights")
 
 
 # ---- mounts ----

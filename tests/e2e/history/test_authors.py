@@ -7,7 +7,7 @@ import sys
 
 from etcd_api import Api, api_address, api_cluster, tls_of
 from harness import Proc, equal, errno_of, limit, program, run, text_of, wait_for
-from hosts import HostCluster
+from hosts import OPEN_TOML, HostCluster
 from managed import ManagedCluster
 
 AUTHOR = "user.raft.author"
@@ -75,7 +75,7 @@ def test_without_tls_the_author_is_the_name_that_the_host_reports(env):
 def test_a_follower_forwards_the_name_and_a_client_without_tls_cannot_take_that_of_a_certificate(env):
     with HostCluster(env.dir / "cluster", start=False) as cluster:
         plain = cluster.toml.with_name("plain.toml")
-        plain.write_text(cluster.toml.read_text().split("\n[tls]\n")[0])
+        plain.write_text(cluster.toml.read_text().split("\n[tls]\n")[0] + OPEN_TOML)
         cluster.certify("optional")
         cluster.start()
         cluster.wait_ready()
@@ -102,6 +102,7 @@ def test_with_a_roster_the_author_is_the_name_of_the_host_or_service(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b = cluster.grow("a", "b")
         a.ctl("cert", "create", "billing", "--out", env.dir / "billing")
+        a.ctl("access", "grant", "billing", "write", "/")
         (b / "mount").write_text("x")
         a.ctl("set", "ctl", "x")
         for host in (a, b):
@@ -112,7 +113,7 @@ def test_with_a_roster_the_author_is_the_name_of_the_host_or_service(env):
         a.ctl("snapshot", "create", "first")  # init has turned the history on
 
         os.mkdir(a / "closed")
-        a.ctl("access", "revoke", "everyone", "closed")
+        a.ctl("access", "revoke", "billing", "closed")
         start = max(n["last"] for n in json.loads(a.ctl("status", "--json"))["nodes"]) + 1
         os.chmod(a / "closed", 0o700)
         a.ctl("set", "ctl", "y")

@@ -82,9 +82,9 @@ def test_a_team_sees_its_past_and_hidden_files_do_not_look_absent(env):
         cluster.ctl("snapshot", "create", "then")
         cluster.ctl("history", "inherit", "team/cache")
         os.rename(mount / "team/sub/moved", mount / "team/closed/moved")
+        cluster.ctl("access", "grant", "web", "write", "team")
         for key in "team/conf", "team/sub/moved", "team/cache/entry":
             cluster.ctl("set", key, "new")
-        cluster.ctl("access", "grant", "web", "write", "team")
         cluster.ctl("access", "revoke", "web", "team/closed")
 
         equal(cluster.ctl(*web, "get", "team/conf", "--at", "then").stdout, b"old", "a file from before the grant")

@@ -173,8 +173,8 @@ def test_modes_and_limits_decide_what_is_kept(env):
     def summary():
         return json.loads(ctl("history", "--json").stdout)
 
-    check("created this directory" in text_of(ctl("history", "metadata", "secret")), "a mode for a new directory")
-    ctl("history", "off", "cache")
+    ctl("history", "metadata", "secret", "--create")
+    ctl("history", "off", "cache", "--create")
     for value in "12":
         for key in ("secret/key", "cache/key", "app/deep/er/key"):
             ctl("set", key, value * 5000)

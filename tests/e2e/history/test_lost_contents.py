@@ -131,7 +131,7 @@ def test_the_mode_metadata_keeps_what_was_removed_before(env):
         ctl("snapshot create s")
         ctl("delete file")
         ctl("history metadata --yes")
-        ctl("destroy unrelated --yes")  # waits until the removed files are freed
+        ctl("destroy unrelated --yes --force")  # waits until the removed files are freed
         check(c.ctl("get", "file", "--at", "s").stdout == data, "the old contents differ")
 
 

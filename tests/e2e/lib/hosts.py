@@ -15,15 +15,20 @@ itself can use the mounts of all hosts.
 
 import subprocess
 
-from harness import Cluster, Proc, check, slow, wait_for
+from harness import Cluster, Proc, check, program, slow, wait_for
 
 CLIENTS = ("client", "control")
+OPEN_TOML = '\n[tls]\nmode = "off"\n'
 
 
 def command(argv, text):
     """Run a program with `text` as its input; it must succeed."""
     done = subprocess.run([str(a) for a in argv], input=text, text=True, capture_output=True, timeout=slow(20))
     check(done.returncode == 0, f"{' '.join(map(str, argv))}: {done.stdout}{done.stderr}with this input:\n{text}")
+
+
+def bootstrap(toml, id):
+    command([program("raftd"), "--cluster", toml, "--id", id, "--bootstrap"], "")
 
 
 class Hosts:
@@ -98,6 +103,15 @@ class HostCluster(Cluster):
 
     def inside(self, name):
         return self.hosts.inside(name)
+
+    def start(self, *ids):
+        """Without certificates, the cluster is open. The first start of a node prepares its directory."""
+        if "\n[tls]\n" not in self.toml.read_text() and not (self.directory / "tls").exists():
+            self.toml.write_text(self.toml.read_text() + OPEN_TOML)
+        for id in ids or self.ids:
+            if id not in self.nodes and not self.data(id).exists():
+                bootstrap(self.toml, id)
+        super().start(*ids)
 
     def close(self):
         super().close()

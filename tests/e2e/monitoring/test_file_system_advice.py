@@ -37,7 +37,7 @@ def test_doctor_names_a_file_system_without_barriers(env):
         doctor = Doctor(env, cluster.toml)
         doctor.solves("warning disk: .* is configured with nobarrier, so a power failure can lose")
         check("nobarrier" not in doctor.healthy(), "the warning stays after its advice")
-        node, = json.loads(cluster.ctl("destroy", "secret", "--yes", "--json").stdout)["nodes"]
+        node, = json.loads(cluster.ctl("destroy", "secret", "--yes", "--force", "--json").stdout)["nodes"]
         equal((node["file_system"], node["can_have_snapshots"]), ("ext4", False), "the node's file system")
 
 
@@ -48,9 +48,9 @@ def test_destroy_and_doctor_name_the_snapshots_of_btrfs(env):
         cluster.start()
         cluster.wait_ready()
         cluster.ctl("set", "secret", "blue")
-        said = text_of(cluster.ctl("destroy", "secret", "--yes"))
+        said = text_of(cluster.ctl("destroy", "secret", "--yes", "--force"))
         check(all(f"Node {id} keeps its data on btrfs. Earlier snapshots" in said for id in cluster.ids), said)
-        nodes = json.loads(cluster.ctl("destroy", "secret", "--yes", "--json").stdout)["nodes"]
+        nodes = json.loads(cluster.ctl("destroy", "secret", "--yes", "--force", "--json").stdout)["nodes"]
         equal([(n["file_system"], n["can_have_snapshots"]) for n in nodes], [("btrfs", True)] * 2, "the nodes' file systems")
         warnings = [line for line in Doctor(env, cluster.toml).findings(10) if f"is included in the snapshots in {top}/.snapshots" in line]
         check(len(warnings) == 1 and "/1 is included" in warnings[0], f"only node 1 lacks a subvolume of its own: {warnings}")

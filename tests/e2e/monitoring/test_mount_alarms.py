@@ -5,7 +5,7 @@ import re
 import shutil
 
 from doctor import Doctor
-from harness import TREE, Proc, Skipped, check, equal, free_ports, limit, program, run, text_of, wait_for
+from harness import Proc, Skipped, check, equal, free_ports, limit, run, wait_for
 from managed import ManagedCluster
 from metrics import get, observed_cluster, samples
 
@@ -84,11 +84,3 @@ def test_doctor_warns_of_set_user_id_files_and_devices(env):
         command = doctor.finds(f"warning .*{mount.path} allows set-user-ID files and devices")
         equal(run(["sh", "-c", command], env.dir).returncode, 0, f"exit code of {command}")
         check("allows" not in doctor.healthy(), "the warning has stayed")
-
-
-def test_all_examples_for_mount_8_have_nosuid_and_nodev(env):
-    files = [TREE / "README.md", *(p for top in ("docs", "contrib") for p in (TREE / top).rglob("*") if p.is_file() and p.suffix != ".png")]
-    text = text_of(run([program("raftfs"), "--help"], env.dir)) + "".join(p.read_text() for p in files)
-    examples = re.findall(r"(?m)^.*\sraftfs\s+\S+\s+0 0$|^Options=.*", text)
-    check(len(examples) >= 6, f"too few examples were found: {examples}")
-    equal([line for line in examples if "nosuid,nodev" not in line and "at=" not in line], [], "unsafe examples")

@@ -298,10 +298,12 @@ def test_two_mounts_agree_at_once_and_a_mount_without_the_option_leaves_lists_ri
         for call, args in ((os.getxattr, ()), (os.setxattr, (acl(GOOD[3]),)), (os.removexattr, ())):
             equal(errno_of(call, plain / "f", ACCESS, *args), "ENOTSUP", f"{call.__name__} on a mount without the option")
         os.chmod(plain / "f", 0o640)
-        equal(lists(a / "f"), [facts(plain / "f")[:3], acl(f"u::rw-,u:{ANN}:rw-,g::---,m::r--,o::---"), "ENODATA"],
+        equal(facts(plain / "f")[0], "0o100600", "the mode on a mount without the option")
+        equal(lists(a / "f"), [["0o100640", 0, 0], acl(f"u::rw-,u:{ANN}:rw-,g::---,m::r--,o::---"), "ENODATA"],
               "the list after a chmod on a mount without the option")
         put(plain / "dir" / "plain", b"", mode=0o644)
-        equal(lists(a / "dir" / "plain")[1], "ENODATA", "the list of a file created on a mount without the option")
+        equal(lists(a / "dir" / "plain")[1], acl(f"u::rw-,u:{ANN}:rwx,g::---,m::r--,o::---"),
+              "the list of a file created on a mount without the option")
         check(stat.S_IMODE(os.stat(a / "dir" / "plain").st_mode) & 0o600 == 0o600, "its mode")
 
         key = f"{a.name}/dir/sub/key" # raftctl asks for 0666, as most programs do

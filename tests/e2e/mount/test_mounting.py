@@ -245,7 +245,8 @@ grep -c ' {path} ' /proc/self/mountinfo || true
     done = run(["unshare", "-m", "sh", "-c", script], env.dir, 40)
     equal(done.returncode, 0, f"exit code of the script: {text_of(done)}")
     lines = done.stdout.decode().splitlines()
-    equal(lines[:5], ["from fstab", "rw,noexec,relatime", "1", "ro,nosuid,noatime", "from fstab"], "what the script printed")
+    equal(lines[:5], ["from fstab", "rw,nosuid,nodev,noexec,relatime", "1", "ro,nosuid,nodev,noatime", "from fstab"],
+          "what the script printed")
     check("Read-only file system" in lines[5], f"touch on a read-only mount said {lines[5]}")
     equal(lines[6:], ["refused", "0"], "the end of what the script printed")
 

@@ -92,6 +92,16 @@ def test_a_remount_with_a_line_in_fstab(env):
         host.switches_between_ro_and_rw()
 
 
+def test_set_user_id_programs_and_devices_need_an_option(env):
+    with machine(env) as (_, host):
+        for options, flags in ("defaults", {"nosuid", "nodev"}), ("allow_suid", {"nodev"}), ("allow_suid,allow_dev", set()):
+            host.mount(options)
+            equal(set(host.flags().split(",")) & {"nosuid", "nodev"}, flags, f"the flags with {options}")
+            host.write_fstab("defaults")  # as after an upgrade from 1.3.0
+            host.switches_between_ro_and_rw()
+            host.succeeds("umount", host.path)
+
+
 def test_a_remount_without_a_line_in_fstab(env):
     with machine(env) as (_, host):
         host.write_fstab(None)
@@ -107,7 +117,7 @@ def test_a_remount_without_a_line_in_fstab(env):
 def test_other_changes_are_refused_and_the_advice_works(env):
     with machine(env) as (_, host):
         host.mount("noexec,timeout=60")
-        for options in "nosuid", "exec", "acl", "subdir=d", "cache=off", "hard,allow_other":
+        for options in "allow_suid", "exec", "acl", "subdir=d", "cache=off", "hard,allow_other":
             check("--take-over" not in host.refuses(f"ro,{options}", "unmount and mount again"), f"{options} suggests --take-over")
         host.refuses("ro,no_such_option", "unknown option")
         host.succeeds("mount", "-s", "-T", host.fstab, "-o", "remount,no_such_option", host.path)

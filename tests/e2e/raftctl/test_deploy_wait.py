@@ -269,6 +269,6 @@ def test_remarks_about_turns_retries_and_destroyed_files(env):
         check("is not set on h1." in str(site.findings()), "doctor accepts a host without turns")
         says(c.ctl("rollout", "retry", "web/app"), "only verify")
         says(c.ctl("history", "forget", "web/app/conf", "--yes"), "hosts that sync web/app")
-        check("hosts that sync" not in text_of(c.ctl("destroy", "other", "--yes")), "destroy names hosts that lack the key")
+        check("hosts that sync" not in text_of(c.ctl("destroy", "other", "-y", "--force")), "destroy names hosts that lack the key")
         says(c.ctl("destroy", "-r", "web", "--yes"), "hosts that sync web/app")
         says(c.ctl("rollout"), "the directory is missing, so")

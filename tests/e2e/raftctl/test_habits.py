@@ -44,6 +44,7 @@ def test_backup_asks_before_it_overwrites_another_kind_of_file(env):
 
 def test_destroy_says_that_it_has_found_nothing(env):
     with env.cluster(1) as cluster:
-        asks(cluster, "destroy typo", "Found nothing")
-        check(b"found nothing named typo" in cluster.ctl("destroy", "typo", "--yes").stdout.splitlines()[-1], "there is no warning")
-        equal(json.loads(cluster.ctl("destroy", "typo", "--json", "--yes").stdout)["found"], False, "the field found")
+        asks(cluster, "destroy typo --force", "Found nothing")
+        said = cluster.ctl("destroy", "typo", "--yes", "--force").stdout
+        check(b"found nothing named typo" in said.splitlines()[-1], "there is no warning")
+        equal(json.loads(cluster.ctl("destroy", "typo", "--json", "--yes", "--force").stdout)["found"], False, "the field found")

@@ -34,7 +34,8 @@ def check_question(host, line, notice):
 def test_a_change_of_rights_says_what_else_it_opens_or_deletes(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a = cluster.host("a").init()
-        a.ctl("cert", "create", "web1", "--group", "web", "--out", env.dir / "web1")
+        cluster.host("web1").join(a.invite("--role", "client"), "--mount-only").stop()
+        a.ctl("group", "add", "web", "web1")
         for key in ("app/conf/port", "app/secret/key", "db/password"):
             a.ctl("set", key, "x")
         equal(said_by(a, "access reset /").count("more access"), 0, "notices of a reset that opens nothing")
@@ -56,7 +57,7 @@ def test_a_change_of_rights_says_what_else_it_opens_or_deletes(env):
         check_question(a, "group remove web", "deletes its rules: write in /app, read in /app/conf")
         a.ctl(*"access grant web1 read db".split())
         check_question(a, "cert revoke web1", "deletes its rules: read in /db")
-        said_by(a, "access revoke --recursive web1 /", "cert:web1 still has write access through the rule for web in /app\n")
+        said_by(a, "access revoke --recursive web1 /", "cert:web1 still has write access through the rule for web in /app\n", code=1)
         equal(said_by(a, "cert revoke web1"), "", "notices for a certificate without rules")
         code, said = on_terminal(a, [program("raftctl"), "--data-dir", a.data, "access", "reset", "/"], b"y")
         equal(code, 0, f"exit code of a confirmed reset, which printed {said}")
@@ -88,6 +89,9 @@ def test_a_removal_says_when_it_finds_nothing_and_refuses_links(env):
 def test_join_follows_its_token_and_unlimited_roles_get_a_warning(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, web = cluster.host("a").init(), cluster.host("web")
+        said_by(a, "token create --group web", "has no access yet", "raftctl access grant web write DIRECTORY")
+        for words in "grant web read www", "revoke everyone /":
+            a.ctl("access", *words.split())
         equal(said_by(a, "token create --group web"), "", "warnings for a token of a group")
         for line in ("token create --group web --role node", "token create --group web --role admin", "group add web a",
                      f"cert create alice --group web --role admin --out {env.dir}/alice", "access grant cert:a read app",

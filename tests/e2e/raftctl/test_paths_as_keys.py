@@ -150,8 +150,7 @@ def test_a_key_that_exists_keeps_its_meaning_and_a_bare_name_is_explained(env):
         says(ctl(cluster, mount / "app", "set", "secret", "new"), "new key", "./secret")
         equal((mount / "app/secret").read_text(), "the file app/secret", "the file in the current directory")
         says(ctl(cluster, cluster.directory, "get", "cluster.toml", code=1), "current directory has a file")
-        check(b"nothing to destroy" in ctl(cluster, "/", "destroy", "typo", "--yes").stdout,
-              "destroy does not say that it has found nothing")
+        says(ctl(cluster, "/", "destroy", "typo", "--yes", code=1), "nothing was destroyed")
 
 
 def test_a_symbolic_link_is_never_taken_for_an_absent_key(env):

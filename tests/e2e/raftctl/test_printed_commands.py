@@ -59,8 +59,8 @@ def test_names_in_the_other_sentences(env):
         said = text_of(c.ctl("history", "off", "q;harm;>x", "--yes")).replace("(1)", "1")  # a syntax error would hide the name
         check_pasted(env, said, [["raftctl", "history", "forget", "--recursive", "q;harm;>x", "--cluster", c.toml]])
         ordinary = "grün #2 (old)~"
-        equal(text_of(c.ctl("history", "off", ordinary)), f"raftctl: {ordinary}: created this directory, because it did not exist\n",
-              "an ordinary name")
+        said = text_of(c.ctl("history", "off", ordinary, code=1))
+        equal(said.split(",")[0], f"raftctl: {ordinary}: no such directory", "an ordinary name")
 
 
 def test_commands_for_the_history(env):

@@ -61,8 +61,8 @@ def prepare(env, a):
     a.ctl("cert", "create", "web1", "--group", "web", "--out", env.dir / "web1")
     lines = ["set imported/a old", "set deployed/b 1", "set deployed/c 1", "set many/old 1", "set app/conf/port 1", "set ruled/key 1",
              "set closed/key 1", "set limited/key 1", "quota set limited --bytes 1M --inodes 50", "access grant web read app/conf",
-             "access grant web1 read ruled", "access grant web1 read imported", "access revoke everyone closed", "history metadata off",
-             "snapshot create start", "set many/a 1", "set many/b 1", "set off/key 1"]
+             "access grant web1 read ruled", "access grant web1 read imported", "access revoke everyone closed",
+             "history metadata off --create", "snapshot create start", "set many/a 1", "set many/b 1", "set off/key 1"]
     a.ctl("shell", data="\n".join(lines).encode())
     older = Path(re.search(r"verified (\S+)", a.ctl("backups", "now"))[1])
     older.rename(older.with_name("2020" + older.name[4:]))

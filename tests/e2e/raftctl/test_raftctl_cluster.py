@@ -6,6 +6,7 @@ import re
 import signal
 
 from harness import TREE, Proc, check, cluster_toml, equal, free_ports, limit, program, run, text_of, wait_for
+from hosts import bootstrap
 from terminals import Terminal
 from updown import processes_of, script
 
@@ -201,6 +202,7 @@ def test_a_stop_during_a_start_stops_the_nodes(env):
 def test_only_nodes_of_this_machine_are_started(env):
     own = Own(env)
     own.toml.write_text(own.toml.read_text().replace("127.0.0.1", "192.0.2.7").replace("192.0.2.7", "127.0.0.1", 1))
+    bootstrap(own.toml, 1)
     said = own.ctl("cluster", "start", "-d")
     check("node 2 is not started here: its host 192.0.2.7 is another machine" in said, f"start: {said}")
     check("is up: 1 nodes" in said, f"start: {said}")

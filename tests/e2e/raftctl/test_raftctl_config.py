@@ -59,7 +59,9 @@ def imported(env, content, name="their.conf"):
     """Import a file. Returns what `config check --json` says about the result, and the result."""
     toml = config(env, "import", foreign_file(env, content, name))
     (env.dir / "ours.toml").write_text(toml)
-    return json.loads(config(env, "check", "ours.toml", "--json")), toml
+    done = run([program("raftctl"), "config", "check", "ours.toml", "--json"], env.dir, cwd=env.dir)
+    equal(done.returncode, 0, f"exit code of raftctl config check: {text_of(done)}")
+    return json.loads(done.stdout), toml
 
 
 def nodes_of(facts):

@@ -29,7 +29,7 @@ WORKS = [
     ("ls -l deep/er", ENTRY, []),
     ("watch --from 1 --count 2", r"\d+ create color v\d+\n\d+ modify color v\d+\n", "index kind key version inode"),
     ("txn {dir}/txn", r"done at index \d+: 2 changes\n", "done index changes"),
-    ("destroy absent --yes", r"(?s)absent: no such key in the current tree or in the history.* have scrubbed .* backups.*",
+    ("destroy absent --yes --force", r"(?s)absent: no such key in the current tree or in the history.* have scrubbed .* backups.*",
      "key complete index files nodes beyond_reach"),
     ("log color -n 1", r" *\d+  .*  changed  color\n", []),
     ("diff number --from now", "", []),
@@ -263,7 +263,7 @@ cert list x | cert list
 cert revoke a/b | a/b
 cert | too few
 cert frob x | frob
-cert init {dir}/none extra | cert init DIR
+cert init {dir}/none extra | cert init [DIR]
 cert init --name a/b {dir}/none | a/b
 cert init --days 0 {dir}/none | --days
 cert node {dir}/none | cert node DIR ID

@@ -245,7 +245,7 @@ def test_a_destroyed_directory_with_rights_leaves_no_copy(env):
         host.wait_files(conf="good", password="secret-one")
         cluster.ctl("access", "revoke", "web", "app")
         host.wait_said("does not have read access")
-        cluster.ctl("destroy", "other", "--yes")
+        cluster.ctl("destroy", "other", "--yes", "--force")
         cluster.ctl("access", "grant", "web", "read", "app")
         cluster.ctl("set", "app/conf", "better")
         host.wait_step("health better")

@@ -37,13 +37,14 @@ def test_the_example_of_the_manual_and_its_rights_survive_restart_rebuild_and_re
         invitation = a.invite("--group", "web")
         a.ctl("cert", "create", "patroni", "--group", "db", "--out", env.dir / "patroni")
         said = a.ctl(*"access grant web read web".split())
-        contains(said, "web may read and write /web\n", "no effect while everyone may write /web")
+        check("no effect" not in said, f"the group gets nothing from everyone, but grant says: {said}")
         check("no members" not in said, f"the token names the group, but grant says: {said}")
         a.ctl(*"access grant db write service/pg".split())
         patroni = [program("raftctl"), "--cluster", env.dir / "patroni/cluster.toml"]
         equal(a.ctl(*"access revoke everyone web".split()).splitlines()[0], "everyone does not have access to /web", "output of revoke")
-        equal([run([*patroni, "set", key, "x"], env.dir).returncode for key in ("service/x", "web/index")], [0, 4],
+        equal([run([*patroni, "set", key, "x"], env.dir).returncode for key in ("service/pg/x", "service/x", "web/index")], [0, 4, 4],
               "exit codes of set while everyone may write /")
+        a.ctl("delete", "service/pg/x")
         a.ctl(*"access reset web --yes".split())
         a.ctl(*"access grant web read web".split())
         equal(a.ctl(*"access revoke everyone /".split()), "everyone does not have access to /\n", "output of revoke")
@@ -67,7 +68,7 @@ def test_the_example_of_the_manual_and_its_rights_survive_restart_rebuild_and_re
         contains(impostor.ctl("ls", "other", code=4), lacks("db", "read", "other"))
         contains(a.ctl(*"access grant cert:db write other".split()), "cert:db may read /other\n", "has the role reader")
         impostor.ctl("ls", "other")
-        contains(a.ctl(*"access revoke b other".split()), "cert:b may read and write /other\n",
+        contains(a.ctl(*"access revoke b other".split(), code=1), "cert:b may read and write /other\n",
                  "the role node, to which access rules do not apply")
         contains(a.ctl(*"access grant web1 read new".split()), "cert:web1 may read /new\n",
                  "the directory /new did not exist, and was created")
@@ -106,12 +107,13 @@ def test_the_example_of_the_manual_and_its_rights_survive_restart_rebuild_and_re
 def check_changes_of_rules(admin):
     admin("group add web web1 viewer", "web1")
     admin("access grant web write app", "web may read and write /app\n", "no effect while everyone may write /app")
-    admin("access revoke web app", "web still has write access through the rule for everyone in /\n")
+    admin("access revoke web app", "web still has write access through the rule for everyone in /\n", code=1)
     admin("access revoke everyone /")
     admin("access grant web write app")
     admin("access grant web write app", "nothing changed")
     admin("access grant web read app/conf")
-    admin("access revoke web1 app", "web1 may read and write /app\n", "web1 still has write access through the rule for web in /app\n")
+    admin("access revoke web1 app", "web1 may read and write /app\n", "web1 still has write access through the rule for web in /app\n",
+          code=1)
     admin("access grant web1 write app")
     admin("access revoke web app", "web does not have access to /app\n", "web1 still has write access through the rule for web1 in /app\n",
           "remains in a subdirectory: read in /app/conf")

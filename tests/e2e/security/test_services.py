@@ -116,9 +116,10 @@ def test_the_owner_of_a_directory_uses_and_renews_its_certificate_until_it_is_re
         check_failures_leave_nothing(env, a, pg)
 
         own = ["--cluster", pg / "cluster.toml"]
-        as_owner(env, *own, "set", "pg/color", "blue")
-        for words in ("grant db write pg", "grant pg write own", "revoke everyone /"):
+        as_owner(env, *own, "set", "pg/color", "blue", code=4)
+        for words in ("grant db write pg", "grant pg write own"):
             a.ctl("access", *words.split())
+        as_owner(env, *own, "set", "pg/color", "blue")
         as_owner(env, *own, "set", "own/color", "blue")
         as_owner(env, *own, "set", "color", "blue", code=4)
         as_owner(env, *own, "cert", "create", "boss", "--role", "admin", "--out", env.dir / "home" / "boss", code=4)
@@ -160,6 +161,7 @@ def test_services_keep_working_while_the_authority_and_all_nodes_change(env):
         port, pg = free_ports(1)[0], env.dir / "pg"
         a = cluster.host("a").init()
         a.ctl("cert", "create", "pg", "--group", "db", "--owner", "nobody", "--out", pg)
+        a.ctl("access", "grant", "db", "write", "/")
         a.ctl("set", "color", "blue")
         frozen, far = copy_for_nobody(pg, env.dir / "frozen"), copy_for_nobody(pg, env.dir / "far")
         os.chmod(frozen, 0o500)

@@ -134,10 +134,9 @@ def check_web_host(web):
 
 
 def check_token_with_group(manual, a, web):
-    token, _, grant, _, revoke = manual.block(RIGHTS, "raftctl token create")
+    token, _, grant, _ = manual.block(RIGHTS, "raftctl token create")
     invitation = a.type(token)
-    for line in grant, revoke:
-        a.type(line)
+    a.type(grant)
     web.set_up(JOIN.replace("TOKEN", token_in(invitation)))  # the token alone must limit the host
     check_web_host(web)
     a.type("test -s /var/lib/raftfs/tls/ca.key && raftctl status", "3 of 3 voters work")
@@ -173,7 +172,7 @@ def check_table_of_rights(manual, a, web7):
     a.confirm(manual.take(RIGHTS, "raftctl group remove web"), "deletes its rules: read in /web")
     example("raftctl access reset service/pg")
     a.type("raftctl access check patroni service/pg/leader write", code=1)
-    equal(a.type("raftctl access list").split(), ["directory", "who", "right"], "the remaining rules")
+    equal(a.type("raftctl access list").split(), ["directory", "who", "right", "/", "everyone", "write"], "the remaining rules")
 
 
 def check_secret_with_mode(manual, a):
@@ -183,16 +182,17 @@ def check_secret_with_mode(manual, a):
 
 
 def check_service_certificate(manual, a):
-    [create], [renew] = manual.block(SECURITY, "raftctl cert create"), manual.block(SECURITY, "raftctl cert renew")
+    [create, grant], [renew] = manual.block(SECURITY, "raftctl cert create"), manual.block(SECURITY, "raftctl cert renew")
     a.type(create)
+    a.type(grant)
     first = a.type("cat /etc/reports/raftfs/host.pem")
     a.type(renew)
     check(a.type("cat /etc/reports/raftfs/host.pem") != first, "the certificate was not renewed")
-    a.type("raftctl --cluster /etc/reports/raftfs/cluster.toml whoami", "name reports role reader")
+    a.type("raftctl --cluster /etc/reports/raftfs/cluster.toml whoami", "name reports role reader", "read /reports")
 
 
 def check_security(manual, a, web1, viewer):
-    a.type("raftctl access grant everyone write web")
+    a.type("raftctl access grant everyone write web && raftctl group add www web1 && raftctl access grant www write web")
     web1.type("cat /mnt/raft/web/index", "hello")
     certificates, invitation, rules, _ = [a.type(line) for line in manual.block(SECURITY, "raftctl cert list")]
     check(re.search(r"^a +node .*^web1 +client ", certificates, re.M | re.S), f"the hosts and their roles: {certificates}")
@@ -202,6 +202,8 @@ def check_security(manual, a, web1, viewer):
     viewer.set_up(JOIN.replace("TOKEN", token_in(invitation)))
     viewer.type("cat /mnt/raft/web/index", "hello")
     viewer.type("echo x > /mnt/raft/web/index", code=1)
+    a.type(f"raftctl set secrets/key x && {manual.take(RIGHTS, 'raftctl access revoke everyone secrets')}")
+    viewer.type("cat /mnt/raft/secrets/key", "Permission denied", code=1)
     a.type(manual.take(SECURITY, "raftctl quota set web --bytes 1G"))
     a.type("raftctl quota get web --json", str(1 << 30))
 

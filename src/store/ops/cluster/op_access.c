@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../../base/mem.h"
+#include "../../../model/access_former.h"
 #include "../../inodes/zones.h"
 #include "rezone.h"
 
@@ -27,11 +28,21 @@ static void *copy_list(const void *list, size_t n, size_t more, size_t size)
  * names in the copy point into `t`. */
 static struct access_table begin_draft(const struct access_table *t, size_t more_members)
 {
+	const size_t n_members = t->n_members + t->n_outsiders;
+
 	return (struct access_table){
 	        .rules = copy_list(t->rules, t->n_rules, 1, sizeof(*t->rules)),
 	        .n_rules = t->n_rules,
-	        .members = copy_list(t->members, t->n_members, more_members, sizeof(*t->members)),
-	        .n_members = t->n_members};
+	        .members = copy_list(t->members, n_members, more_members, sizeof(*t->members)),
+	        .n_members = n_members};
+}
+
+/* The log index to record for a grant. `since` is the one from which the subject has had that access, or ACCESS_NOW. */
+static uint64_t index_of_grant(const struct store *s, uint64_t since)
+{
+	if (!store_has(s, FEATURE_GRANT_TIMES))
+		return 0;
+	return since != ACCESS_NOW ? since : s->pos.index;
 }
 
 static void free_draft(struct access_table *draft)
@@ -103,7 +114,7 @@ static bool get_new_rule(const struct access_table *t, const struct access_table
 	case FS_ACCESS_RESET: break;
 	}
 	*rule = (struct access_rule){rule->path, access_id_of_name(everyone), everyone,
-	                             ACCESS_WRITE};
+	                             .level = ACCESS_WRITE};
 	return rule->path.len == 0;
 }
 
@@ -137,44 +148,63 @@ int store_op_access_set(struct store *s, const struct fs_op *op, struct fs_resul
 {
 	const struct access_table *t = store_access_table(s);
 	const struct fs_str path = etcd_path_of(op->access.path);
-	struct access_rule rule = {path, op->access.subject, op->access.name, ACCESS_NONE};
+	struct access_rule rule = {path, op->access.subject, op->access.name, .level = ACCESS_NONE};
+	struct store_rezoning at = {path, op->access.uid, op->access.gid,
+	                            op->access.how == FS_ACCESS_HISTORY,
+	                            .history = (enum past_mode)op->access.level};
+	const struct access_dir *dir;
 	struct access_table draft;
 	int rc = check_access_set(op, path);
+	bool is_exact;
 
 	if (rc != 0)
 		return rc;
+	dir = access_find_path(t, path, &is_exact);
+	at.opens = op->access.how == FS_ACCESS_RESET && is_exact && dir->parent != NULL &&
+	           access_closes(t, dir, dir->parent) && store_has(s, FEATURE_GRANT_TIMES);
 	draft = begin_draft(t, 0);
 	draft.n_rules = 0;
 	for (size_t i = 0; i < t->n_rules; i++)
 		if (!ends_rule(t, op, path, &t->rules[i]))
 			draft.rules[draft.n_rules++] = t->rules[i];
-	if (get_new_rule(t, &draft, op, &rule))
+	if (get_new_rule(t, &draft, op, &rule)) {
+		if (rule.level != ACCESS_NONE)
+			rule.since = index_of_grant(s, access_readable_since(dir, rule.subject));
 		draft.rules[draft.n_rules++] = rule;
-	rc = store_rezone(s, &draft,
-	                  &(struct store_rezoning){path, op->access.uid, op->access.gid,
-	                                           op->access.how == FS_ACCESS_HISTORY,
-	                                           (enum past_mode)op->access.level},
-	                  &res->value);
+	}
+	rc = store_rezone(s, &draft, &at, &res->value);
 	free_draft(&draft);
 	return rc;
 }
 
 /* ---- groups ---- */
 
-static void remove_memberships(struct access_table *draft, const struct access_change *c)
+/* Returns `since` of a removed membership, or ACCESS_NOW if there was none. */
+static uint64_t remove_memberships(struct access_table *draft, const struct access_change *c)
 {
-	for (size_t i = draft->n_members; i-- > 0;)
-		if (draft->members[i].id == c->member.id &&
-		    (c->kind == ACCESS_FORGET ||
-		     is_same_text(draft->members[i].group, c->member.group)))
-			draft->members[i] = draft->members[--draft->n_members];
+	uint64_t since = ACCESS_NOW;
+
+	for (size_t i = draft->n_members; i-- > 0;) {
+		struct access_member *m = &draft->members[i];
+
+		if (m->id != c->member.id ||
+		    (c->kind != ACCESS_FORGET && !is_same_text(m->group, c->member.group)))
+			continue;
+		since = m->since;
+		*m = draft->members[--draft->n_members];
+	}
+	return since;
 }
 
-static void change_draft(struct access_table *draft, const struct access_change *c)
+static void change_draft(const struct store *s, struct access_table *draft,
+                         const struct access_change *c)
 {
-	remove_memberships(draft, c);
-	if (c->kind == ACCESS_JOIN)
-		draft->members[draft->n_members++] = c->member;
+	const uint64_t since = remove_memberships(draft, c);
+
+	if (c->kind == ACCESS_JOIN) {
+		draft->members[draft->n_members] = c->member;
+		draft->members[draft->n_members++].since = index_of_grant(s, since);
+	}
 	for (size_t i = draft->n_rules; c->kind == ACCESS_FORGET && i-- > 0;)
 		if (draft->rules[i].subject == c->member.id)
 			draft->rules[i] = draft->rules[--draft->n_rules];
@@ -194,7 +224,7 @@ int store_change_groups(struct store *s, const void *changes, size_t len, struct
 		return -EINVAL;
 	draft = begin_draft(store_access_table(s), n);
 	for (r = reader_of(changes, len); access_change_next(&r, &c);)
-		change_draft(&draft, &c);
+		change_draft(s, &draft, &c);
 	rc = store_rezone(s, &draft, &(struct store_rezoning){.path = FS_STR("")}, &res->value);
 	free_draft(&draft);
 	return rc;
@@ -204,14 +234,13 @@ int store_change_groups(struct store *s, const void *changes, size_t len, struct
 
 int store_op_access_get(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	const size_t former_len = store_access_table(s)->former_bytes.len;
+	const struct fs_str shown = access_shown_bytes(store_access_table(s));
 	struct access_view *own;
 
 	(void)op;
 	res->value = s->origin.caller.id;
 	if (!s->origin.caller.is_limited) {
-		buf_put(&s->out, s->zones->bytes.data,
-		        s->zones->bytes.len - (former_len > 0 ? sizeof(uint32_t) + former_len : 0));
+		buf_put(&s->out, shown.p, s->zones->bytes.len > 0 ? shown.len : 0);
 		return 0;
 	}
 	own = access_view_new(store_access_table(s), s->origin.caller.id);

@@ -242,6 +242,13 @@ int store_rezone(struct store *s, struct access_table *draft, const struct store
 	draft->n_dirs = t->n_dirs;
 	draft->dirs = mem_calloc(t->n_dirs + at->path.len, sizeof(*draft->dirs));
 	memcpy(draft->dirs, t->dirs, t->n_dirs * sizeof(*t->dirs));
+	if (at->opens) {
+		bool is_exact;
+
+		draft->dirs[access_find_path(t, at->path, &is_exact) - t->dirs].reset_at =
+		        s->pos.index;
+		draft->dirs[0].reset_at = s->pos.index;
+	}
 	rc = add_zone(s, draft, at);
 	if (rc == 0) {
 		end_empty_zones(s, draft, at->path);

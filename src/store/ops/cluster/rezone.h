@@ -13,6 +13,7 @@ struct store_rezoning {
 	uint32_t uid, gid;  /* owner of the directories in `path` that must be created */
 	bool sets_history;
 	enum past_mode history;
+	bool opens; /* the directory loses rules that have withheld access; see access_dir.reset_at */
 };
 
 /* Install a new table of access rules, with the rules and group members of `draft`. Sorts the lists in `draft`. Sets

@@ -83,7 +83,7 @@ static bool may_adopt(const struct store *s, const struct access_dir *top,
 	const enum past_mode mode = store_zone_history(s, parent->zone, &last_point);
 
 	adopted.parent = parent;
-	return top->zone != 0 && !access_exceeds_dir(&adopted, top) &&
+	return top->zone != 0 && !access_exceeds_dir(store_access_table(s), &adopted, top) &&
 	       mode == store_zone_history(s, zone_top_of(top->parent)->zone, &last_point) &&
 	       (mode != PAST_OFF || !access_has_history_modes(store_access_table(s)));
 }
@@ -122,7 +122,7 @@ static void add_former(const struct store *s, struct plan *p, const struct acces
                        const struct access_dir *above)
 {
 	struct access_former f = {dir->zone, dir->ino, zone_top_of(above)->zone,
-	                          .is_closed = access_closes(dir, above)};
+	                          .is_closed = access_closes(store_access_table(s), dir, above)};
 	struct buf levels = {0};
 
 	f.history = store_zone_history(s, dir->zone, &f.last_point);
@@ -216,9 +216,12 @@ static int fill_draft(struct store *s, struct plan *p)
 
 	p->cap_dirs = t->n_dirs;
 	p->paths = mem_calloc(t->n_dirs, sizeof(*p->paths));
-	p->draft = (struct access_table){t->last_zone, mem_calloc(t->n_dirs, sizeof(*t->dirs)),
-	                                 mem_calloc(t->n_rules + 1, sizeof(*t->rules)), t->members,
-	                                 .n_members = t->n_members};
+	p->draft = (struct access_table){t->last_zone,
+	                                 mem_calloc(t->n_dirs, sizeof(*t->dirs)),
+	                                 mem_calloc(t->n_rules + 1, sizeof(*t->rules)),
+	                                 t->members,
+	                                 .n_members = t->n_members,
+	                                 .n_outsiders = t->n_outsiders};
 	buf_put(&p->formers, t->former_bytes.p, t->former_bytes.len);
 	for (size_t i = 0; rc == 0 && i < t->n_dirs; i++) {
 		const struct access_dir *dir = &t->dirs[i];
@@ -299,13 +302,13 @@ bool store_zone_copy_opens(const struct store *s, uint64_t ino, uint64_t zone, u
 		return false;
 	if (dir == NULL || dir->zone == 0)
 		dir = access_find_zone(t, zone);
-	if (dir != NULL && !is_within(target, dir) && access_exceeds_dir(target, dir))
+	if (dir != NULL && !is_within(target, dir) && access_exceeds_dir(t, target, dir))
 		return true;
 	for (size_t i = t->n_formers; i-- > 0;) {
 		const struct access_former *f = &t->formers[i];
 
 		if (f->ino == ino || (f->zone == zone && dir == NULL))
-			return f->is_closed && access_exceeds_levels(target, f->levels);
+			return f->is_closed && access_exceeds_levels(t, target, f->levels);
 	}
 	return false;
 }

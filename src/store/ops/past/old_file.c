@@ -29,7 +29,7 @@ static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_fi
 
 	if (rc != 0 || file.n.attr.nlink == 0)
 		return rc != 0 ? rc : -ENOENT;
-	if (store_past_level(t, &file) < ACCESS_READ)
+	if (!store_past_may_read(t, &file))
 		return -EACCES;
 	if ((rc = store_past_xattrs(t, &file, &xattrs)) != 0)
 		return rc;

@@ -115,12 +115,30 @@ static void order_scrub(struct store *s)
 		           (struct store_change){.kind = STORE_CHANGE_SCRUB, .is_silent = true});
 }
 
+/* A destroyed key may leave no trace in the history. This record tells a repeated command from a mistyped one. */
+static int remember_key(struct store *s, const struct fs_op *op)
+{
+	uint64_t hash = op->destroy.key_hash, known = 0;
+	const struct record_key k =
+	        record_key(RECORD_SETTINGS, SETTING_DESTROYED, hash & UINT16_MAX);
+
+	if (hash == 0 || store_state_get_numbers(s, &k, &known, sizeof(known)) < 0 || known == hash)
+		return store_status(s);
+	if ((op->flags & FS_F_MUST_EXIST) != 0)
+		return -ENOENT;
+	store_state_put_numbers(s, &k, &hash, sizeof(hash));
+	return 0;
+}
+
 int store_op_scrub(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct past_cursor next = {.first = op->destroy.cursor.first,
 	                           .second = op->destroy.cursor.second};
-	const int rc = store_replies_scrub(s, &next, s->limits.past_steps);
+	int rc = remember_key(s, op);
 
+	if (rc != 0)
+		return rc;
+	rc = store_replies_scrub(s, &next, s->limits.past_steps);
 	if (rc == 1)
 		order_scrub(s);
 	buf_clear(&s->out);

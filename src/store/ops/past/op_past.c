@@ -34,6 +34,17 @@ static void end_history(struct store *s)
 	s->past.pending = (struct record_stamp){0};
 }
 
+/* The first command of a new cluster turns its history on. */
+static void note_founding(struct store *s)
+{
+	const struct record_key k = record_key(RECORD_SETTINGS, SETTING_FOUNDED, 0);
+
+	if (!store_has(s, FEATURE_FOUNDED) || !store_is_unused(s))
+		return;
+	s->founded_ns = (uint64_t)s->now_ns;
+	store_state_put_numbers(s, &k, &s->founded_ns, sizeof(s->founded_ns));
+}
+
 int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	const uint64_t bytes_max = op->settings.bytes_max;
@@ -43,6 +54,7 @@ int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result 
 	if (op->settings.mode > PAST_OFF || op->settings.keep_s > PAST_KEEP_S_MAX ||
 	    (bytes_max != 0 && (bytes_max < PAST_BYTES_MIN || bytes_max > PAST_BYTES_MAX)))
 		return -EINVAL;
+	note_founding(s);
 	if (op->settings.mode != PAST_INHERIT || s->settings.mode == PAST_INHERIT)
 		s->settings.mode = op->settings.mode != PAST_INHERIT ? op->settings.mode : PAST_OFF;
 	if (op->settings.keep_s != 0)

@@ -18,8 +18,10 @@
 static int check_level(struct past_tree *t, const struct past_inode *file, enum access_level needs,
                        struct fs_str path, struct fs_result *res)
 {
-	if (store_past_level(t, file) >= needs ||
-	    (needs <= ACCESS_PASS && file->n.attr.ino == store_paths_table(t->s)))
+	const bool has_level = needs == ACCESS_READ ? store_past_may_read(t, file)
+	                                            : store_past_level(t, file) >= needs;
+
+	if (has_level || (needs <= ACCESS_PASS && file->n.attr.ino == store_paths_table(t->s)))
 		return 0;
 	return store_refuse(
 	        t->s, (struct access_refusal){needs, path.len > 0 ? 0 : file->n.attr.ino, path},
@@ -205,8 +207,7 @@ static int seek_in_file(const struct fs_op *op, const struct store_inode *n, str
 /* For GETXATTR, append the old value of the extended attribute to the result. For LISTXATTR, append all names. */
 static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct past_inode *file)
 {
-	const bool is_readable = store_past_level(t, file) >= ACCESS_READ,
-	           lists = op->kind == FS_OP_LISTXATTR;
+	const bool is_readable = store_past_may_read(t, file), lists = op->kind == FS_OP_LISTXATTR;
 	struct engine_bytes record;
 	struct record_dentry name;
 	int rc;
