@@ -75,12 +75,23 @@ static void add_object(struct kernel_cache *c, uint64_t object, uint64_t until_m
 	HASH_ADD(hh, c->objects, object, sizeof(o->object), o);
 }
 
+/* A reply counts even before its thread is known to have processed it. */
+static bool may_be_cached(const struct mount *m, uint64_t inode)
+{
+	const struct kernel_cache *c = &m->kernel_cache;
+	const struct timed_object *o = find_object(c, inode);
+
+	if (o != NULL && o->until_ms > kernel_now_ms(m))
+		return true;
+	for (size_t i = 0; i < KERNEL_CACHE_THREADS; i++)
+		if (c->replies[i].inode == inode)
+			return true;
+	return false;
+}
+
 void kernel_cache_note_open(struct mount *m, const struct file *f, const struct fs_attr *attr)
 {
-	const struct timed_object *o = find_object(
-	        &m->kernel_cache, object_of_inode(view_cluster_ino(&m->view, attr->ino)));
-
-	if (o == NULL || o->until_ms <= kernel_now_ms(m))
+	if (!may_be_cached(m, object_of_inode(view_cluster_ino(&m->view, attr->ino))))
 		return;
 	if (truncation_is_pending(f->inode) || !sized_reads_note_open(m, f, attr))
 		(void)m->shell->kernel.expire_attributes(m, attr->ino);
