@@ -126,7 +126,7 @@ bool truncation_order_holds_back(const struct request *r, struct file **send_now
 			continue;
 		waits = true;
 		if (f->inode->truncation == NULL &&
-		    (changes_contents_of(r, f) || needs_truncation_of(r, f) ||
+		    (changes_contents_of(r, f) ||
 		     (comes_from_opener(r, f) && !has_writer(f->inode))))
 			*send_now = f;
 	}
@@ -173,7 +173,7 @@ static enum urgency urgency_for(const struct request *r, const struct file *f)
 		return WHEN_IDLE;
 	if (r->caller > 0 && file_has_lookalike_in(r->mount, f, r->caller) == PROCESS_YES)
 		return AT_ONCE;
-	return reads_contents_of(r, f) ? AT_DEADLINE : WHEN_IDLE;
+	return reads_contents_of(r, f) || needs_truncation_of(r, f) ? AT_DEADLINE : WHEN_IDLE;
 }
 
 /* Hundreds of requests can wait, and /proc is slow. A reader of another program is the only one that can wait long. */

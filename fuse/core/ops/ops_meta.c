@@ -208,7 +208,9 @@ static void getattr_done(struct request *r, const struct fs_result *res)
 	if (again.tries++ == 0)
 		again.until_ms = mount_now_ms(m) + PAGES_CHECK_MS_MAX;
 	again.skips_cache = true;
-	if (truncation_hides_size(i, &res->attr) && !again.needs_truncation) {
+	/* The opener's own fstat(2) cannot wait for its write, and must not make the file empty for all hosts. */
+	if (truncation_hides_size(i, &res->attr) && !again.needs_truncation &&
+	    !truncation_is_pending_for(i, r->caller)) {
 		again.needs_truncation = true;
 		again.ino = i->ino;
 		request_start(m, request_take(r), &again);

@@ -3,6 +3,7 @@ test_truncation_order.py has what other programs see meanwhile."""
 
 import os
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from caches import Counter
 from file_calls import opened
@@ -152,8 +153,8 @@ def test_stat_shows_what_another_host_has_written_since_open(shared):
     a, b = shared.fresh()
     for mode in "wb", "ab":
         (a / "f").write_text("old and long\n")
-        with opened(a / "f", TRUNCATE):
+        with ThreadPoolExecutor(1) as other, opened(a / "f", TRUNCATE):
             with open(b / "f", mode) as there:
                 there.write(b"hello\n")
-            equal((a / "f").stat().st_size, 6, f"the size after a write with the mode {mode}")
+            equal(other.submit(os.stat, a / "f").result().st_size, 6, f"the size after a write with the mode {mode}")
         equal((a / "f").read_text(), "hello\n", "the file")
