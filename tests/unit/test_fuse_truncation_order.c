@@ -148,13 +148,15 @@ static const struct {
 	enum process_answer has_descriptor;
 	bool is_opener_idle;
 	uint64_t min_ms, max_ms;
+	int flags; /* with which the waiting thread has opened the file itself */
 } moments[] = {
-        {FS_OP_READ, PROCESS_YES, false, 0, 5},
-        {FS_OP_SETATTR, PROCESS_NO, true, 15, 30},
-        {FS_OP_UNLOCK, PROCESS_UNKNOWN, true, 15, 30},
-        {FS_OP_SETATTR, PROCESS_NO, false, TRUNCATION_DELAY_MS, 450},
-        {FS_OP_READ, PROCESS_NO, true, TRUNCATION_DELAY_MS, 450},
-        {FS_OP_READ, PROCESS_UNKNOWN, true, TRUNCATION_DELAY_MS, 450},
+        {FS_OP_READ, PROCESS_YES, false, 0, 5, O_RDONLY},
+        {FS_OP_READ, PROCESS_YES, true, 15, 30, O_RDWR},
+        {FS_OP_SETATTR, PROCESS_NO, true, 15, 30, O_RDWR},
+        {FS_OP_UNLOCK, PROCESS_UNKNOWN, true, 15, 30, O_RDWR},
+        {FS_OP_SETATTR, PROCESS_NO, false, TRUNCATION_DELAY_MS, 450, O_RDWR},
+        {FS_OP_READ, PROCESS_NO, true, TRUNCATION_DELAY_MS, 450, O_RDWR},
+        {FS_OP_READ, PROCESS_UNKNOWN, true, TRUNCATION_DELAY_MS, 450, O_RDWR},
 };
 
 START_TEST(test_the_waiting_request_decides_the_moment)
@@ -162,6 +164,7 @@ START_TEST(test_the_waiting_request_decides_the_moment)
 	struct request r = make_request(moments[_i].kind, SAME_INODE, STRANGER);
 	uint64_t waited_ms;
 
+	files[SAME_INODE]->flags = moments[_i].flags;
 	descriptor_answer = moments[_i].has_descriptor;
 	threads_are_idle = moments[_i].is_opener_idle;
 	ck_assert_int_eq(find_order(&r), WAITS);

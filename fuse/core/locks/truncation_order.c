@@ -1,6 +1,7 @@
 /* Orders requests after the truncations of earlier open(2) calls. */
 #include "truncation_order.h"
 
+#include <fcntl.h>
 #include "locks.h"
 #include "truncation.h"
 
@@ -167,12 +168,22 @@ static bool is_thread_of_opener(const struct mount *m, pid_t tid, const struct f
 	       m->shell->processes->get_ids(m, f->pid, &opener, &parent) && process == opener;
 }
 
+/* Such a thread has a descriptor that looks like `f`, even if it has not inherited `f`. */
+static bool has_opened_lookalike(pid_t tid, const struct file *f)
+{
+	for (const struct file *g = f->inode->files; g != NULL; g = g->next)
+		if (g != f && g->pid == tid &&
+		    ((g->flags ^ f->flags) & (O_ACCMODE | O_APPEND)) == 0)
+			return true;
+	return false;
+}
+
 static enum urgency urgency_for(const struct request *r, const struct file *f)
 {
 	if (is_thread_of_opener(r->mount, r->caller, f))
 		return WHEN_IDLE;
 	if (r->caller > 0 && file_has_lookalike_in(r->mount, f, r->caller) == PROCESS_YES)
-		return AT_ONCE;
+		return has_opened_lookalike(r->caller, f) ? WHEN_IDLE : AT_ONCE;
 	return reads_contents_of(r, f) || needs_truncation_of(r, f) ? AT_DEADLINE : WHEN_IDLE;
 }
 
