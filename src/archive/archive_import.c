@@ -393,7 +393,7 @@ static int note_top(struct importing *im, struct archive_entry *e)
 	return cluster_is_unanswered(rc) ? rc : 0;
 }
 
-/* The target keeps its mode, so the files directly in it must keep out those whom the tar file's top has kept out. */
+/* An existing target keeps its mode. So narrow each file directly in it, as the top of the tar file did. */
 static void close_file(const struct importing *im, struct archive_entry *e)
 {
 	const struct copying *x = im->x;

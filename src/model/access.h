@@ -189,8 +189,8 @@ bool access_includes_outsider(const struct access_table *t, uint64_t subject);
 bool access_limits(const struct access_table *t, uint64_t id);
 /* Whether a rule or a group names the certificate `id`. */
 bool access_mentions(const struct access_table *t, uint64_t id);
-/* Whether the access rules restrict even those who are no outsiders: there is a directory in which not everyone may write, or the history has a
- * removed directory with stricter rules than its parent. */
+/* Whether the group everyone lacks write access to some directory, now or in the history. This ignores outsiders; see
+ * access_limits(). */
 bool access_is_restricted(const struct access_table *t);
 /* Whether any directory has its own setting for what the history keeps (enum past_mode). */
 bool access_has_history_modes(const struct access_table *t);

@@ -14,8 +14,8 @@
 /* Whether the mapped file has another fcntl(2) lock than `ending`, which may be NULL. */
 bool lock_data_stays_on_this_host(const struct inode *i, const struct held_lock *ending);
 
-/* `l` is about to end, or else to lose some bytes or become shared. Begin to write back the pages of its holder. If this returns true, the caller
- * must first wait with request_args.awaits_pages. `l` may be NULL. */
+/* Begin to write back the pages of the holder of `l`. `ends`: the lock is about to end; otherwise it loses some bytes or
+ * becomes shared. If this returns true, the caller must first wait with request_args.awaits_pages. `l` may be NULL. */
 bool lock_data_write_back(struct mount *m, const struct held_lock *l, bool ends);
 
 /* Reply to the LOCK `r`, which has succeeded. */

@@ -59,7 +59,7 @@ struct request_args {
 	bool is_acknowledged;  /* see requests/acknowledged.h */
 	bool awaits_pages;     /* wait until the pages that a lock needs are written and removed */
 	bool follows_grant;    /* its LOCK has succeeded; see ops/lock_data.h */
-	bool needs_truncation; /* apply the pending truncations of `ino` first */
+	bool needs_truncation; /* wait for the pending truncations of `ino` */
 	struct file *file;     /* the open file that the request uses; NULL: none */
 	uint64_t ino;          /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner;   /* the kernel's id of the calling process; or 0 */

@@ -25,7 +25,7 @@ WAYS_OF_A_CERTIFICATE = {
     "JSON": f"curl -s --noproxy '*' --cacert $CA --cert $CERT --key $KEY https://$NODE:2379/v3/kv/range {ALL_KEYS}",
     "gRPC": "etcdctl --endpoints $NODE:2379 --cacert $CA --cert $CERT --key $KEY get --from-key ''",
 }
-# These show the secret to nobody, not even to root.
+# These must never show the secret, even to root.
 PUBLIC_WAYS = {
     "top": "$CTL top --once",
     "doctor": "$CTL doctor; $CTL status --json",
