@@ -89,7 +89,7 @@ may_include() { # FILE
 	src/backup/*) echo "$LOCAL backup host/state/host_layout.h" ;;
 	src/host/*) echo "$LOCAL process backup host" ;;
 	src/sites/*) echo "$LOCAL process host sites" ;;
-	src/doctor/*) echo "$LOCAL process sync host doctor" ;;
+	src/doctor/*) echo "$LOCAL process sync backup host doctor" ;;
 	src/api/codec/*) echo "base model api/codec" ;;
 	src/api/exchange/*) echo "$API" ;;
 	src/api/transport/*) echo "$API datadir api/transport" ;;

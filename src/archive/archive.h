@@ -28,6 +28,7 @@
 #include <jansson.h>
 #include "../cluster/explain.h"
 #include "../cluster/local/value.h"
+#include "../cluster/moment.h"
 #include "../plan/plan.h"
 
 /* One export, import or deployment. The caller sets the members up to `keeps_privileges`, and in `plan` only the user.
@@ -50,8 +51,10 @@ struct copying {
 	struct archive *archive;          /* the open tar file */
 	int write_error;                  /* export: the errno of a failed write to it */
 	struct archive_file *file;        /* export: where it is written; `archive` owns this */
+	struct tar_stream *stream;        /* export: `archive` owns this too */
 	json_t *first_names;              /* maps "DEVICE:INODE" to a path: see archive_link() */
 	struct read_ahead *ahead;         /* export */
+	struct moment moment;             /* export */
 	struct buf key;                   /* of the file that is being copied */
 	size_t root_len;  /* length of the key of the copied directory; 0: the top directory */
 	bool is_in_table; /* export: `key` is in the table of keys, and not below that directory */

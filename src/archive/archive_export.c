@@ -15,7 +15,6 @@
 #include "../cluster/xattrs.h"
 #include "../model/acl.h"
 
-#define REPLACED_TRIES  10u
 #define AHEAD_FILES_MAX 256u
 #define AHEAD_BYTES_MAX (8u << 20)
 /* So many files of up to this size are requested before the walk enters their directories. */
@@ -161,11 +160,19 @@ static int read_ahead_take(struct read_ahead *r, struct cluster *cluster, const 
 
 static int explain_read(struct copying *x, const char *key, int code)
 {
+	if (code == -EAGAIN)
+		return failure_set(&x->failure, code,
+		                   "%s changed during the export, and the history does not have "
+		                   "its earlier state. So the copy is incomplete. Run the command "
+		                   "again, or export a snapshot with --at",
+		                   key[0] != '\0' ? key : "/");
 	return cluster_explain(x->cluster, key, code, false, &x->failure);
 }
 
 static int skip_unkept(struct copying *x, int code)
 {
+	if (x->moment.index != 0)
+		return code;
 	return cluster_skip_unkept(x->plan.user.dialog, archive_key(x), code, &x->unkept);
 }
 
@@ -257,29 +264,59 @@ static void free_exported(struct exported *f)
 	*f = (struct exported){0};
 }
 
-/* Read the contents and all attributes of a file. If a client replaces it, read the new one. */
-static int read_file(struct copying *x, const struct tree_walk *w, const struct dir_entry *listed,
-                     struct exported *f, struct rfs_err *err)
-{
-	bool is_regular = S_ISREG(listed->attr.mode);
-	const uint64_t parent = tree_walk_parent(w);
-	unsigned tries = 0;
-	int rc = read_ahead_take(x->ahead, x->cluster, w, &f->value);
+/* The arguments of the functions that moment_read() calls. */
+struct reading {
+	struct copying *x;
+	struct tree_walk *w;
+	const struct dir_entry *listed;
+	struct exported *f;
+	struct rfs_err *err;
+};
 
-	f->is_plain = rc == 1;
-	if (rc != 0)
-		return f->is_plain ? describe_file(x, f) : rc;
-	do {
-		free_exported(f);
-		f->value.attr = listed->attr;
-		rc = is_regular ? cluster_value_get_at(x->cluster, parent, listed->name, &f->value,
-		                                       err)
-		                : 0;
-		if (rc != 0)
-			return rc;
-		rc = describe_file(x, f);
-	} while (is_regular && cluster_is_gone(x->cluster, rc) && ++tries < REPLACED_TRIES);
-	return tries == REPLACED_TRIES ? -EAGAIN : rc;
+static int read_listed(void *reading)
+{
+	const struct reading *r = reading;
+	struct cluster *cluster = r->x->cluster;
+	const struct fs_attr *listed = &r->listed->attr;
+	struct fs_result old;
+	int rc = 0;
+
+	free_exported(r->f);
+	r->f->value.attr = *listed;
+	if (S_ISREG(listed->mode))
+		rc = cluster_value_get_at(cluster, tree_walk_parent(r->w), r->listed->name,
+		                          &r->f->value, r->err);
+	else if (listed->version > r->x->moment.index && r->x->moment.index != 0 &&
+	         (rc = cluster_ask(cluster, &(struct fs_op){FS_OP_GETATTR, .ino = listed->ino},
+	                           &old)) == 0)
+		r->f->value.attr = old.attr;
+	return rc != 0 ? rc : describe_file(r->x, r->f);
+}
+
+/* Read the contents and all attributes of a file. */
+static int read_file(struct reading *r)
+{
+	struct copying *x = r->x;
+	int rc = read_ahead_take(x->ahead, x->cluster, r->w, &r->f->value);
+
+	if (rc == 1 && (x->moment.index == 0 || r->f->value.attr.version <= x->moment.index)) {
+		r->f->is_plain = true;
+		return describe_file(x, r->f);
+	}
+	if (rc < 0)
+		return rc;
+	rc = moment_read(x->cluster, &x->moment, read_listed, r);
+	return rc == -ENOENT ? -EAGAIN : rc;
+}
+
+static int list_entered(void *reading)
+{
+	const struct reading *r = reading;
+	struct tree_level *level = &r->w->levels[r->w->depth - 1];
+
+	dir_list_free(&level->dir);
+	level->dir = (struct dir_list){0};
+	return cluster_list_dir(r->x->cluster, level->ino, &level->dir);
 }
 
 static int write_file(struct copying *x, const struct archive_sink *sink, struct exported *f)
@@ -296,8 +333,12 @@ static int write_file(struct copying *x, const struct archive_sink *sink, struct
 /* Let the walk continue in the directory `f`. The walk takes f->entry. */
 static int enter_directory(struct copying *x, struct tree_walk *w, struct exported *f)
 {
-	int rc = tree_walk_list(w, x->cluster, f->value.attr.ino, f->entry);
+	int rc;
 
+	(void)tree_walk_enter(w, f->value.attr.ino, f->entry);
+	rc = moment_read(x->cluster, &x->moment, list_entered, &(struct reading){x, .w = w});
+	if (rc == -ENOENT)
+		rc = -EAGAIN;
 	if (w->depth > 1)
 		request_neighbours(x->cluster, &w->levels[w->depth - 2]);
 	f->entry = NULL;
@@ -319,7 +360,7 @@ static void request_next_dirs(struct cluster *cluster, struct tree_walk *w)
 			                                    .ino = level->dir.at[i].attr.ino});
 }
 
-/* Export the current file of the walk. Skips a file that was removed meanwhile. */
+/* Export the current file of the walk. */
 static int export_file(struct copying *x, const struct archive_sink *sink, struct tree_walk *w,
                        const struct dir_entry *listed)
 {
@@ -340,13 +381,13 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 	}
 	if (S_ISDIR(mode))
 		request_next_dirs(x->cluster, w);
-	rc = read_file(x, w, listed, &f, &err);
+	rc = read_file(&(struct reading){x, w, listed, &f, &err});
 	if (rc == 0) {
 		if ((status = write_file(x, sink, &f)) == 0 && S_ISDIR(mode))
 			status = enter_directory(x, w, &f);
 	} else if (err.code != 0) {
 		status = failure_set(&x->failure, -EIO, "%s: %s", archive_key(x), err.msg);
-	} else if (!cluster_is_gone(x->cluster, rc) && skip_unkept(x, rc) != 0) {
+	} else if (skip_unkept(x, rc) != 0) {
 		status = explain_read(x, archive_key(x), rc);
 	}
 	free_exported(&f);
@@ -373,31 +414,46 @@ static int export_table_files(struct copying *x, const struct archive_sink *sink
 	return status;
 }
 
+struct table_listing {
+	struct cluster *cluster;
+	const char *top;
+	struct fs_attr attr;
+	struct dir_list all;
+};
+
+static int list_table(void *table_listing)
+{
+	struct table_listing *t = table_listing;
+
+	dir_list_free(&t->all);
+	t->all = (struct dir_list){0};
+	return cluster_list_table(t->cluster, t->top, &t->attr, &t->all);
+}
+
 /* Export the keys of the table that are below the copied directory, which is the current file. */
 static int export_table(struct copying *x, const struct archive_sink *sink)
 {
 	char *top = mem_strdup(archive_key(x)), *below = mem_printf("%s/", top);
 	struct tree_walk w = {.path = &x->key};
-	struct dir_list all = {0};
-	struct fs_attr table = {0};
-	const int rc = cluster_list_table(x->cluster, top, &table, &all);
+	struct table_listing table = {x->cluster, .top = top};
+	const int rc = moment_read(x->cluster, &x->moment, list_table, &table);
 	int status = rc == 0 ? 0 : explain_read(x, KEY_TABLE_NAME, rc);
 	struct dir_list *files;
 
 	buf_clear(&x->key);
 	buf_printf(&x->key, KEY_TABLE_NAME);
 	x->is_in_table = true;
-	files = &tree_walk_enter(&w, table.ino, NULL)->dir;
-	for (const struct dir_entry *e = all.at; e < all.at + all.n; e++)
+	files = &tree_walk_enter(&w, table.attr.ino, NULL)->dir;
+	for (const struct dir_entry *e = table.all.at; e < table.all.at + table.all.n; e++)
 		if (top[0] == '\0' || key_table_begins_with(fs_str_of(e->name), fs_str_of(below)))
 			dir_list_add(files, fs_str_of(e->name), &e->attr);
 	if (status == 0 && files->n > 0)
-		status = export_table_files(x, sink, &w, &table);
+		status = export_table_files(x, sink, &w, &table.attr);
 	(void)tree_walk_leave(&w);
 	x->is_in_table = false;
 	buf_clear(&x->key);
 	buf_printf(&x->key, "%s", top);
-	dir_list_free(&all);
+	dir_list_free(&table.all);
 	free(below);
 	free(top);
 	return status;
@@ -434,20 +490,36 @@ static int export_tree(struct copying *x, const struct archive_sink *sink, struc
 	return status;
 }
 
+static int read_top(void *reading)
+{
+	const struct reading *r = reading;
+	struct copying *x = r->x;
+	uint64_t version;
+	int rc;
+
+	free_exported(r->f);
+	if ((rc = cluster_resolve(x->cluster, archive_key(x), x->key.len, &r->f->value.attr)) != 0)
+		return rc;
+	(void)cluster_list_ahead(x->cluster, &r->f->value.attr);
+	x->top = r->f->value.attr;
+	/* The directories above are not part of the copy, so they may change. */
+	version = x->cluster->newest_version;
+	rc = cluster_close_like_parents(x->cluster, archive_key(x), 0, &x->top);
+	x->cluster->newest_version = version;
+	narrow_file(r->f, &x->top);
+	if (rc != 0)
+		return rc;
+	return S_ISDIR(x->top.mode) ? describe_file(x, r->f) : -ENOTDIR;
+}
+
 static int export_readable(struct copying *x, const struct access_view *view)
 {
 	const struct archive_sink *sink = x->is_tar ? &archive_to_tar : &archive_to_dir;
 	struct exported top = {0};
-	int rc = cluster_resolve(x->cluster, archive_key(x), x->key.len, &top.value.attr), status;
+	const int rc =
+	        moment_read(x->cluster, &x->moment, read_top, &(struct reading){x, .f = &top});
+	int status;
 
-	if (rc == 0) {
-		(void)cluster_list_ahead(x->cluster, &top.value.attr);
-		x->top = top.value.attr;
-		rc = cluster_close_like_parents(x->cluster, archive_key(x), 0, &x->top);
-		narrow_file(&top, &x->top);
-	}
-	if (rc == 0)
-		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
 	status = rc == 0 ? sink->open(x, top.entry) : explain_read(x, archive_key(x), rc);
 	if (status == 0)
 		status = export_tree(x, sink, &top, view);
@@ -475,11 +547,18 @@ static int read_prefix(struct copying *x, const char *prefix, bool exports)
 	return rc;
 }
 
+static int begin_moment(struct copying *x)
+{
+	const int rc = moment_begin(x->cluster, &x->moment);
+
+	return rc == 0 ? 0 : explain_read(x, archive_key(x), rc);
+}
+
 int archive_export(struct copying *x, const char *key)
 {
 	char *prefix = mem_printf("%s%s", key, key[0] != '\0' ? "/" : "");
 
-	if (archive_begin(x, key, false) == 0) {
+	if (archive_begin(x, key, false) == 0 && begin_moment(x) == 0) {
 		cluster_resolve_ahead(x->cluster, key, x->key.len);
 		cluster_resolve_parents_ahead(x->cluster, key, 0);
 		cluster_find_table_ahead(x->cluster);

@@ -210,6 +210,16 @@ static int check_end(struct tar_source *t)
 
 /* ---- files ---- */
 
+/* Whether the name of an extended attribute is too long for libarchive in the format of GNU tar. */
+static bool is_long_xattr_name(const char *name)
+{
+	size_t bytes = 0;
+
+	for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++)
+		bytes += *c <= ' ' || *c > '~' || *c == '%' || *c == '=' ? strlen("%XX") : 1;
+	return bytes > GNU_XATTR_NAME_BYTES_MAX;
+}
+
 /* Whether `encoded` is `name` with at least one byte written as %XX. */
 static bool is_encoding_of(const char *encoded, const char *name)
 {
@@ -244,9 +254,34 @@ static bool is_encoded_duplicate(struct archive_entry *e, const char *name, cons
 	return false;
 }
 
-/* Remove duplicate extended attributes from `e`. libarchive writes each attribute twice: in its own format, and in that
- * of GNU tar. It encodes unusual bytes as %XX in both names, but decodes only one of them when it reads the file. */
-static void drop_duplicate_xattrs(struct archive_entry *e)
+/* Whether libarchive has read the attribute in its own format, whose name it has already decoded. It then has a second
+ * copy, unless the name is too long. */
+static bool is_decoded(struct archive_entry *e, const char *name)
+{
+	const char *other;
+	const void *value;
+	size_t len, n = 0;
+
+	(void)archive_entry_xattr_reset(e);
+	while (archive_entry_xattr_next(e, &other, &value, &len) == ARCHIVE_OK)
+		n += strcmp(other, name) == 0 || is_encoding_of(other, name);
+	return n > 1 || is_long_xattr_name(name);
+}
+
+/* GNU tar writes '=' as %3D and '%' as %25, and all other bytes as they are. */
+static void decode_gnu_name(char *name)
+{
+	for (; (name = strchr(name, '%')) != NULL; name++) {
+		if (strncmp(name, "%3D", 3) != 0 && strncmp(name, "%25", 3) != 0)
+			continue;
+		*name = name[1] == '3' ? '=' : '%';
+		memmove(name + 1, name + 3, strlen(name + 3) + 1);
+	}
+}
+
+/* Give `e` each extended attribute once, under its real name. libarchive writes each attribute twice: in its own format,
+ * and in that of GNU tar. Both names are encoded, but it decodes only the first when it reads the file. */
+static void settle_xattr_names(struct archive_entry *e)
 {
 	struct archive_entry *all = archive_entry_clone(e), *searched = archive_entry_clone(e);
 	const char *name;
@@ -255,15 +290,20 @@ static void drop_duplicate_xattrs(struct archive_entry *e)
 
 	archive_entry_xattr_clear(e);
 	(void)archive_entry_xattr_reset(all);
-	while (archive_entry_xattr_next(all, &name, &value, &len) == ARCHIVE_OK)
-		if (archive_find_xattr(e, name, &ignored) == NULL &&
+	while (archive_entry_xattr_next(all, &name, &value, &len) == ARCHIVE_OK) {
+		char *real = mem_strdup(name);
+
+		if (!is_decoded(searched, name))
+			decode_gnu_name(real);
+		if (archive_find_xattr(e, real, &ignored) == NULL &&
 		    !is_encoded_duplicate(searched, name, value, len))
-			archive_entry_xattr_add_entry(e, name, value, len);
+			archive_entry_xattr_add_entry(e, real, value, len);
+		free(real);
+	}
 	archive_entry_free(all);
 	archive_entry_free(searched);
 }
 
-/* Whether the name of an extended attribute is too long for libarchive in the format of GNU tar. */
 static bool has_long_xattr_name(struct archive_entry *e)
 {
 	const char *name;
@@ -271,15 +311,9 @@ static bool has_long_xattr_name(struct archive_entry *e)
 	size_t len;
 
 	(void)archive_entry_xattr_reset(e);
-	while (archive_entry_xattr_next(e, &name, &value, &len) == ARCHIVE_OK) {
-		size_t bytes = 0;
-
-		for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++)
-			bytes +=
-			        *c <= ' ' || *c > '~' || *c == '%' || *c == '=' ? strlen("%XX") : 1;
-		if (bytes > GNU_XATTR_NAME_BYTES_MAX)
+	while (archive_entry_xattr_next(e, &name, &value, &len) == ARCHIVE_OK)
+		if (is_long_xattr_name(name))
 			return true;
-	}
 	return false;
 }
 
@@ -338,8 +372,8 @@ static int import_next(struct copying *x, const struct archive_importer *im,
 
 	if (im->skips != NULL && im->skips(im->ctx, e))
 		return 0;
-	if (archive_entry_xattr_count(e) > 1)
-		drop_duplicate_xattrs(e);
+	if (archive_entry_xattr_count(e) > 0)
+		settle_xattr_names(e);
 	bad = archive_acl_from_tar(e);
 	if (bad != NULL && archive_entry_pathname(e) != NULL) {
 		archive_missing(x, archive_entry_pathname(e), "the access control list", bad);

@@ -10,6 +10,7 @@
 #include "../base/mem.h"
 #include "../cluster/local/value.h"
 #include "archive_file.h"
+#include "pax_header.h"
 
 /* The output file. raftctl writes this file itself, because libarchive would ignore errors from close(2), and would not
  * write a checksum for zstd. */
@@ -68,17 +69,16 @@ static int free_output(struct archive *a, void *output)
 	return ARCHIVE_OK;
 }
 
-static int open_output(struct copying *x)
+static int open_output(struct copying *x, struct archive *a)
 {
 	const int filter = archive_filter_of_path(x->path);
 	struct tar_output out = {.error = &x->write_error}, *kept;
 
-	if (filter != ARCHIVE_FILTER_ZSTD &&
-	    archive_write_add_filter(x->archive, filter) < ARCHIVE_WARN)
+	if (filter != ARCHIVE_FILTER_ZSTD && archive_write_add_filter(a, filter) < ARCHIVE_WARN)
 		return ARCHIVE_FATAL;
 	errno = -archive_file_open(&out.file, x->path);
 	if (errno != 0)
-		return fail_output(x->archive, &out);
+		return fail_output(a, &out);
 	if (filter == ARCHIVE_FILTER_ZSTD) {
 		out.zstd = ZSTD_createCCtx();
 		rfs_check(out.zstd != NULL);
@@ -86,13 +86,84 @@ static int open_output(struct copying *x)
 	}
 	kept = mem_dup(&out, sizeof(out));
 	x->file = &kept->file;
-	return archive_write_open2(x->archive, kept, NULL, write_output, close_output, free_output);
+	return archive_write_open2(a, kept, NULL, write_output, close_output, free_output);
+}
+
+/* ---- the stream: x->archive formats the files, this module corrects the headers, a second archive compresses ---- */
+
+struct tar_stream {
+	struct archive *packer;
+	struct buf header;
+	bool is_in_header;
+};
+
+static int pass_error(struct archive *a, const struct tar_stream *s)
+{
+	const char *why = archive_error_string(s->packer);
+
+	archive_set_error(a, archive_errno(s->packer), "%s",
+	                  why != NULL ? why : "cannot be written");
+	return ARCHIVE_FATAL;
+}
+
+static la_ssize_t write_stream(struct archive *a, void *stream, const void *p, size_t n)
+{
+	struct tar_stream *s = stream;
+
+	if (s->is_in_header)
+		buf_put(&s->header, p, n);
+	else if (archive_write_data(s->packer, p, n) < 0)
+		return pass_error(a, s);
+	return (la_ssize_t)n;
+}
+
+static int free_stream(struct archive *, void *stream)
+{
+	struct tar_stream *s = stream;
+
+	/* Unless close_tar() has closed it, the file is incomplete, and must not look complete. */
+	(void)archive_write_fail(s->packer);
+	(void)archive_write_free(s->packer);
+	buf_free(&s->header);
+	free(s);
+	return ARCHIVE_OK;
+}
+
+static int open_stream(struct copying *x)
+{
+	struct tar_stream *s = x->stream = mem_zalloc(sizeof(*s));
+	struct archive_entry *all = archive_entry_new();
+	int rc;
+
+	s->packer = archive_write_new();
+	(void)archive_write_set_format_raw(s->packer);
+	(void)archive_write_set_bytes_in_last_block(s->packer, 1);
+	(void)archive_write_set_bytes_per_block(x->archive, 0);
+	(void)archive_write_open2(x->archive, s, NULL, write_stream, NULL, free_stream);
+	archive_entry_set_filetype(all, AE_IFREG);
+	if ((rc = open_output(x, s->packer)) == ARCHIVE_OK)
+		rc = archive_write_header(s->packer, all);
+	archive_entry_free(all);
+	return rc == ARCHIVE_OK ? rc : pass_error(x->archive, s);
 }
 
 static int write_header(struct copying *x, struct archive_entry *e)
 {
+	struct tar_stream *s = x->stream;
+	int rc = archive_write_finish_entry(x->archive);
+
 	archive_acl_to_tar(e);
-	return archive_is_fine(x, archive_write_header(x->archive, e)) ? 0 : archive_failed(x);
+	buf_clear(&s->header);
+	s->is_in_header = true;
+	if (rc == ARCHIVE_OK)
+		rc = archive_write_header(x->archive, e);
+	s->is_in_header = false;
+	if (!archive_is_fine(x, rc))
+		return archive_failed(x);
+	if (archive_entry_xattr_count(e) > 0)
+		pax_header_decode_xattr_names(&s->header);
+	return write_stream(x->archive, s, s->header.data, s->header.len) >= 0 ? 0
+	                                                                       : archive_failed(x);
 }
 
 /* Whether a directory has only the default attributes, which `raftctl import` would also give it if the tar file had no
@@ -108,8 +179,7 @@ static int open_tar(struct copying *x, struct archive_entry *top)
 	x->archive = archive_write_new();
 	/* Always use the pax format, which preserves sub-second timestamps. */
 	(void)archive_write_set_format_pax(x->archive);
-	(void)archive_write_set_bytes_in_last_block(x->archive, 1);
-	if (open_output(x) != ARCHIVE_OK)
+	if (open_stream(x) != ARCHIVE_OK)
 		return archive_failed(x);
 	/* When tar unpacks, it applies the attributes of the entry "." to the destination directory. To avoid that side
 	 * effect, omit the entry if it has only default attributes. */
@@ -153,8 +223,12 @@ static int close_tar(struct copying *x, struct archive_entry *top)
 	int rc;
 
 	(void)top;
-	if (archive_write_close(x->archive) != ARCHIVE_OK || x->write_error != 0)
+	if (archive_write_close(x->archive) != ARCHIVE_OK)
 		return archive_failed(x);
+	if (archive_write_close(x->stream->packer) != ARCHIVE_OK || x->write_error != 0) {
+		(void)pass_error(x->archive, x->stream);
+		return archive_failed(x);
+	}
 	rc = archive_file_finish(x->file);
 	return rc == 0 ? 0
 	               : failure_set(&x->failure, -EIO, "%s: cannot be written: %s", x->path,

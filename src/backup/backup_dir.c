@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 #include "../base/clock.h"
@@ -100,6 +101,15 @@ int backup_name_compare_dates(const void *a, const void *b)
 	                                    : strcmp(y->text, x->text);
 }
 
+void backup_dir_read_index(const char *dir, struct backup_name *name)
+{
+	char *path = mem_printf("%s/%s", dir, name->text), text[BACKUP_INDEX_BYTES] = "";
+
+	name->has_index = getxattr(path, BACKUP_INDEX_XATTR, text, sizeof(text) - 1) > 0 &&
+	                  text_to_number(text, &name->index);
+	free(path);
+}
+
 /* ---- listing ---- */
 
 static void add_name(struct backup_list *list, const char *text, uint64_t bytes, const char *maker,
@@ -169,6 +179,16 @@ size_t backup_list_count_foreign(const struct backup_list *list, const struct ba
 	for (size_t i = 0; i < list->n; i++)
 		n += !backup_names_share_cluster(&list->at[i], own);
 	return n;
+}
+
+void backup_list_select_cluster(struct backup_list *list, struct backup_name of)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		if (backup_names_share_cluster(&list->at[i], &of))
+			list->at[n++] = list->at[i];
+	list->n = n;
 }
 
 /* ---- deleting ---- */

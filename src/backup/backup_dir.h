@@ -39,6 +39,13 @@ int backup_name_compare_dates(const void *a, const void *b);
 /* Fill in name->text from the other fields. */
 void backup_name_format(struct backup_name *name, const char *maker, uint64_t date_s);
 
+/* The extended attribute that holds a backup's log index, in decimal. The value 0 marks a backup as older than all
+ * others. */
+#define BACKUP_INDEX_XATTR "user.raftfs.index"
+#define BACKUP_INDEX_BYTES 24
+/* Set name->index from that attribute, if the file has it. */
+void backup_dir_read_index(const char *dir, struct backup_name *name);
+
 struct backup_list {
 	struct backup_name *at; /* sorted by backup_name_compare_dates(); the caller frees it */
 	size_t n, cap;
@@ -53,6 +60,8 @@ void backup_list_parse(struct backup_list *list, const char *lines, const char *
                        bool is_partial);
 /* Count the backups in `list` that belong to a different cluster than the backup `own`. */
 size_t backup_list_count_foreign(const struct backup_list *list, const struct backup_name *own);
+/* Keep only the backups of the same cluster as the backup `of`. */
+void backup_list_select_cluster(struct backup_list *list, struct backup_name of);
 /* Remove the backups of other hosts and clusters from `list`, keeping those whose names contain `maker`. */
 void backup_list_select_maker(struct backup_list *list, const char *maker);
 /* Reduce `list`, which must be sorted newest first, to the backups that must be deleted so that `keep` remain. Two are

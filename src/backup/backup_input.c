@@ -8,9 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../base/check.h"
-#include "../base/fsdir.h"
 #include "../base/mem.h"
-#include "../config/config.h"
 #include "../datadir/scratch.h"
 #include "../host/state/host_layout.h"
 #include "../model/shown.h"
@@ -19,26 +17,10 @@
 #include "backup_plan.h"
 #include "backup_remote.h"
 #include "kept_backups.h"
+#include "own_backups.h"
 
 #define DOWNLOAD_TIMEOUT_MS 30000u
 #define ONLY_FILE           "backup"
-
-/* Load this host's settings for daily backups, if it has any, but not their public keys. */
-static int load_own_plan(const struct backup_request *req, struct backup_plan *plan,
-                         struct rfs_err *err)
-{
-	char file[CONFIG_PATH_MAX], real[PATH_MAX], dir[PATH_MAX], *settings;
-	struct rfs_err why = {0};
-	int rc = config_find(req->cluster_file, file, &why);
-
-	if (rc == 0 && realpath(file, real) != NULL && fsdir_parent(real, dir) == 0) {
-		settings = mem_printf("%s/" BACKUP_PLAN_FILE, dir);
-		rc = backup_plan_load(plan, settings, &why);
-		buf_free(&plan->recipients);
-		free(settings);
-	}
-	return rc == 0 || rc == -ENOENT ? 0 : rfs_err_set(err, rc, "%s", why.msg);
-}
 
 /* Set `dir` to the host's most recent former backup directory, from the list in `settings_dir` (kept_backups.h). If
  * that list is empty, set `dir` to `usual`. Returns false only if the list is empty and `usual` does not exist. */
@@ -72,7 +54,7 @@ static int find_own_dir(const struct backup_request *req, char dir[PATH_MAX], st
 	struct backup_plan plan = {0};
 	const char *given;
 
-	if (load_own_plan(req, &plan, err) != 0)
+	if (own_backups_load_plan(req->cluster_file, &plan, err) != 0)
 		return err->code;
 	given = plan.dir[0] != '\0' ? plan.dir : req->backup_dir;
 	if (given != NULL)
@@ -97,16 +79,6 @@ static int read_identity(struct identity *key, struct rfs_err *err)
 }
 
 /* ---- choosing a cluster ---- */
-
-static void select_cluster(struct backup_list *list, struct backup_name of)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < list->n; i++)
-		if (backup_names_share_cluster(&list->at[i], &of))
-			list->at[n++] = list->at[i];
-	list->n = n;
-}
 
 /* Add the latest backup of each cluster to `latest`, and show a line about each cluster's backups. */
 static void list_clusters(const struct backup_request *req, const char *dir,
@@ -141,25 +113,28 @@ static void list_clusters(const struct backup_request *req, const char *dir,
 static int choose_cluster(const struct backup_request *req, const char *dir,
                           struct backup_list *list, struct rfs_err *err)
 {
-	const bool restores = req->purpose == BACKUP_TO_RESTORE;
+	const bool is_latest = strcmp(req->name, "latest") == 0;
 	struct backup_list latest = {0};
+	struct backup_name own = {0};
+	const bool is_member = own_backups_name(req->cluster_file, &own);
+	const bool has_own = is_member && backup_list_count_foreign(list, &own) < list->n;
 	size_t chosen = 0;
 
 	rfs_check(list->n > 0);
-	if (backup_list_count_foreign(list, list->at) == 0)
+	if (has_own && req->purpose == BACKUP_TO_READ)
+		backup_list_select_cluster(list, own);
+	if (backup_list_count_foreign(list, list->at) == 0 && (has_own || !is_member || !is_latest))
 		return 0;
-	dialog_warn(
-	        req->dialog, "warning: %s contains backups of several clusters%s", dir,
-	        restores ? ""
-	                 : ". The cluster with the latest backup is used. To use another backup, "
-	                   "specify its path");
+	dialog_warn(req->dialog, "warning: %s contains backups of %s", dir,
+	            is_member && !has_own ? "other clusters, but none of this host's cluster"
+	                                  : "several clusters");
 	list_clusters(req, dir, list, &latest);
-	for (; restores && chosen < latest.n; chosen++)
-		if (req->wants_cluster != NULL &&
+	for (; chosen < latest.n; chosen++)
+		if (req->purpose == BACKUP_TO_RESTORE && req->wants_cluster != NULL &&
 		    req->wants_cluster(req->ctx, chosen + 1, chosen + 1 == latest.n))
 			break;
 	if (chosen < latest.n)
-		select_cluster(list, latest.at[chosen]);
+		backup_list_select_cluster(list, latest.at[chosen]);
 	free(latest.at);
 	if (chosen == latest.n)
 		return rfs_err_set(err, RFS_ECONFIG,
@@ -298,7 +273,7 @@ static int download_backups(const struct backup_request *req, const char *remote
 	struct backup_plan own = {0};
 	int rc;
 
-	if (r.config == NULL && load_own_plan(req, &own, NULL) == 0 &&
+	if (r.config == NULL && own_backups_load_plan(req->cluster_file, &own, NULL) == 0 &&
 	    strncmp(remote, own.target.remote, strcspn(remote, ":") + 1) == 0)
 		r.config = own.target.config;
 	if (r.config != NULL && access(r.config, R_OK) != 0)

@@ -8,7 +8,7 @@
 
 /* Decides what happens if a directory has backups of several clusters. */
 enum backup_purpose {
-	BACKUP_TO_READ, /* the cluster with the latest backup is used */
+	BACKUP_TO_READ, /* this host's cluster is used; without that, the command fails */
 	/* The user must choose, because after a disaster the latest backup often belongs to a new and empty cluster. */
 	BACKUP_TO_RESTORE,
 };

@@ -7,23 +7,17 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 #include "../base/mem.h"
-#include "../base/text.h"
 #include "../datadir/backup_file.h"
 #include "age.h"
-
-/* The extended attribute that holds a backup's log index, in decimal. The value 0 marks a backup as older than all
- * others. */
-#define INDEX_XATTR "user.raftfs.index"
-#define INDEX_BYTES 24
 
 /* Store the backup's log index in an extended attribute. Errors are ignored, because some file systems have no such
  * attributes. The backups are then ordered by their contents or dates. */
 static void write_index(const char *dir, const struct backup_name *name, uint64_t index)
 {
-	char *path = mem_printf("%s/%s", dir, name->text), text[INDEX_BYTES];
+	char *path = mem_printf("%s/%s", dir, name->text), text[BACKUP_INDEX_BYTES];
 	const int n = snprintf(text, sizeof(text), "%" PRIu64, index);
 
-	(void)lsetxattr(path, INDEX_XATTR, text, (size_t)n, 0);
+	(void)lsetxattr(path, BACKUP_INDEX_XATTR, text, (size_t)n, 0);
 	free(path);
 }
 
@@ -34,11 +28,9 @@ static FILE *open_plain(int fd, const struct backup_name *name, int key, struct 
 	return key >= 0 ? age_decrypt(key, fd, false, err) : NULL;
 }
 
-/* Read the log index of a backup from its attribute INDEX_XATTR, or else from its contents. For the contents of an
- * encrypted backup, --identity must name a key that needs no passphrase or plugin. */
-static void read_index(const char *dir, struct backup_name *name, int key)
+void backup_order_read_index(const char *dir, struct backup_name *name, int key)
 {
-	char *path = mem_printf("%s/%s", dir, name->text), text[INDEX_BYTES] = "";
+	char *path = mem_printf("%s/%s", dir, name->text);
 	const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	struct backup_info info = {0};
 	struct rfs_err ignored = {0};
@@ -47,8 +39,7 @@ static void read_index(const char *dir, struct backup_name *name, int key)
 	free(path);
 	if (fd < 0)
 		return;
-	name->has_index = fgetxattr(fd, INDEX_XATTR, text, sizeof(text) - 1) > 0 &&
-	                  text_to_number(text, &name->index);
+	backup_dir_read_index(dir, name);
 	if (!name->has_index && (plain = open_plain(fd, name, key, &ignored)) != NULL) {
 		name->has_index = backup_read_head(plain, &info);
 		name->index = info.pos.index;
@@ -72,7 +63,7 @@ static bool is_newer(const struct backup_name *a, const struct backup_name *b)
 void backup_order_sort(const char *dir, struct backup_list *list, int key)
 {
 	for (size_t i = 0; list->n > 1 && i < list->n; i++)
-		read_index(dir, &list->at[i], key);
+		backup_order_read_index(dir, &list->at[i], key);
 	for (size_t i = 0; i < list->n; i++) {
 		for (size_t j = i + 1; j < list->n; j++) {
 			struct backup_name *a = &list->at[i], *b = &list->at[j];
@@ -105,7 +96,7 @@ static int demote_earlier_cluster(const char *dir, const char *maker,
 		 * index. */
 		if (!backup_name_is_of(old, maker) && backup_name_compare_dates(old, made) < 0)
 			continue;
-		read_index(dir, old, -1);
+		backup_order_read_index(dir, old, -1);
 		if (are_comparable(old, made) && old->index > made->index)
 			write_index(dir, old, 0);
 	}

@@ -9,6 +9,9 @@
 
 #include "backup_dir.h"
 
+/* Set name->index from the backup's extended attribute, or else from its contents. For the contents of an encrypted
+ * backup, `key` must need no passphrase or plugin. */
+void backup_order_read_index(const char *dir, struct backup_name *name, int key);
 /* Sort `list`, the backups in `dir`, so that the newest data comes first. `key` is a private key from
  * age_open_identity() for reading encrypted backups, or -1. */
 void backup_order_sort(const char *dir, struct backup_list *list, int key);

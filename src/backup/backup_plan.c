@@ -62,7 +62,7 @@ static bool parse_target(struct backup_target *to, json_t *root)
 static bool parse_plan(struct backup_plan *plan, json_t *root)
 {
 	json_int_t enabled_s, keep;
-	const char *dir;
+	const char *dir, *volume = json_string_value(json_object_get(root, "volume"));
 	json_t *keys;
 
 	if (json_unpack(root, "{s:I, s:s, s:I, s:o}", "enabled_since", &enabled_s, "directory",
@@ -79,7 +79,8 @@ static bool parse_plan(struct backup_plan *plan, json_t *root)
 	        json_is_true(json_object_get(root, "own_keep")) || keep != BACKUP_DEFAULT_KEEP;
 	plan->has_own_keys =
 	        json_is_true(json_object_get(root, "own_keys")) || json_array_size(keys) > 0;
-	return parse_keys(&plan->recipients, keys) && parse_target(&plan->target, root);
+	return copy_text(plan->volume, sizeof(plan->volume), volume != NULL ? volume : "") &&
+	       parse_keys(&plan->recipients, keys) && parse_target(&plan->target, root);
 }
 
 int backup_plan_load(struct backup_plan *plan, const char *path, struct rfs_err *err)
@@ -105,12 +106,13 @@ char *backup_plan_format(const struct backup_plan *plan)
 {
 	const struct backup_target *to = &plan->target;
 	const uint64_t keep = plan->has_own_keep ? plan->keep : BACKUP_DEFAULT_KEEP;
-	json_t *root = json_pack(
-	        "{s:I, s:s, s:I, s:b, s:b, s:s, s:s, s:b, s:b, s:b}", "enabled_since",
-	        (json_int_t)plan->enabled_s, "directory", plan->dir, "keep", (json_int_t)keep,
-	        "own_keep", plan->has_own_keep, "own_keys", plan->has_own_keys, "copy_to",
-	        to->remote, "rclone_config", to->config, "copy_unencrypted", to->allows_plain,
-	        "write_once", to->is_write_once, "with_history", plan->with_history);
+	json_t *root =
+	        json_pack("{s:I, s:s, s:I, s:b, s:b, s:s, s:s, s:b, s:b, s:b, s:s}",
+	                  "enabled_since", (json_int_t)plan->enabled_s, "directory", plan->dir,
+	                  "keep", (json_int_t)keep, "own_keep", plan->has_own_keep, "own_keys",
+	                  plan->has_own_keys, "copy_to", to->remote, "rclone_config", to->config,
+	                  "copy_unencrypted", to->allows_plain, "write_once", to->is_write_once,
+	                  "with_history", plan->with_history, "volume", plan->volume);
 
 	return format_with_keys(root, plan->has_own_keys ? &plan->recipients : &(struct buf){0});
 }

@@ -31,6 +31,8 @@ struct backup_plan {
 	/* When the backups were turned on, in seconds since 1970. 0 if they are off. */
 	uint64_t enabled_s;
 	char dir[BACKUP_DIR_BYTES];
+	/* The mount point on which `dir` was when the user chose it; "": the root file system, or not known. */
+	char volume[BACKUP_DIR_BYTES];
 	uint64_t keep;
 	/* The public keys to encrypt to, one on each line. If this is empty, backups are not encrypted. */
 	struct buf recipients;

@@ -25,4 +25,7 @@ static inline size_t mem_cost(size_t size)
 	return size < 24 ? 32 : (size + 23) & ~(size_t)15;
 }
 
+/* Put this before the declaration of a local variable. `release` gets the variable's address when its scope ends. */
+#define SCOPED(release) [[gnu::cleanup(release)]]
+
 #endif

@@ -150,6 +150,8 @@ int cluster_wait(struct cluster *c, struct cluster_call *call)
 	if (c->shell->on_reply != NULL)
 		c->shell->on_reply(c->shell_ctx, &call->result);
 	cluster_note_refusal(c, &call->result);
+	if (call->result.err == 0 && call->result.has_attr)
+		c->newest_version = max_u64(c->newest_version, call->result.attr.version);
 	return call->result.err;
 }
 

@@ -12,6 +12,8 @@
  *   xattrs.h        extended attributes
  *   staging.h       data that is too large for one operation
  *   points.h        the point in the history that a time or a snapshot names
+ *   conflicts.h     what a merge has left to the user
+ *   moment.h        many files as they were at one moment
  *   lock_list.h     the locks
  *   own_rights.h    the access rules
  *   nodes.h         the status of all nodes; mount_list.h has their mounts, and old_hosts.h their releases
@@ -86,7 +88,9 @@ struct cluster {
 
 	/* ---- set by this folder ---- */
 	struct cluster_refusal refusal; /* the latest one */
-	bool keeps_large;               /* from the latest cluster_need_history() */
+	uint64_t
+	        newest_version; /* the highest version of a file in any reply; the caller may reset it */
+	bool keeps_large;       /* from the latest cluster_need_history() */
 	struct early_read *ahead;
 	struct cluster_call latest; /* of cluster_ask() */
 };

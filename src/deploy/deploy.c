@@ -68,26 +68,33 @@ static int ask_cluster(struct deploy *d)
 	return rc == 0 ? 0 : deploy_failed(d, d->trees.wanted.root, rc);
 }
 
+static bool has_files(const struct tree_name *dir)
+{
+	TREES_EACH_CHILD (child, dir)
+		if (!trees_is_dir(child) || has_files(child))
+			return true;
+	return false;
+}
+
 static int check_removals(const struct deploy *d)
 {
 	struct plan *plan = &d->x->plan;
 	const uint64_t most =
 	        d->max_is_percent ? plan->n_present * d->max_removed / 100 : d->max_removed;
+	const bool is_empty = d->n_wanted == 0 || (plan->n_removed > 0 && !has_files(d->top));
 
+	if (is_empty && !d->allows_empty)
+		return failure_set(&d->x->failure, -ENODATA,
+		                   "%s has no files to deploy, so nothing was changed. To leave no "
+		                   "files in %s/, add --allow-empty",
+		                   d->x->path, d->top->key);
 	if (plan->n_removed > most)
 		return failure_set(&d->x->failure, -ERANGE,
 		                   "this would remove %s in %s/, which is more than --max-remove "
 		                   "allows. Nothing was changed",
 		                   plan_count_removals(plan).text, d->top->key);
-	if (plan->n_removed <= plan->n_present / 2)
-		return 0;
-	if (d->x->is_tar && d->x->directories + d->n_wanted == 0 && !d->allows_empty_tar)
-		return failure_set(&d->x->failure, -ENODATA,
-		                   "the tar file is empty, possibly because tar failed. To remove "
-		                   "all files in %s/, add --yes",
-		                   d->top->key);
-	/* With --max-remove, the user has said how many removals are fine. An empty source is still suspect. */
-	if (d->max_removed == UINT64_MAX || d->n_wanted == 0)
+	/* With --max-remove or --allow-empty, the user has said how many removals are fine. */
+	if (d->max_removed == UINT64_MAX && !is_empty)
 		plan_warn_of_removals(plan, d->top->key);
 	return 0;
 }

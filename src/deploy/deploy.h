@@ -92,7 +92,7 @@ struct deploy {
 	uint64_t
 	        max_removed; /* refuse to remove more files, or with `max_is_percent` a larger share */
 	bool max_is_percent;
-	bool allows_empty_tar;
+	bool allows_empty;
 
 	enum deploy_stop stop;
 	int fd;               /* of the source */

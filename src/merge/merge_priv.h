@@ -25,6 +25,7 @@ enum merge_verdict {
 struct merge_name {
 	struct tree_name *twin; /* the same path on the other side, or NULL */
 	bool is_whole;          /* see wholes.c */
+	uint64_t deployed_at;   /* FS_XATTR_DEPLOYED, or 0 */
 
 	/* These three describe the path, so they are equal in both twins. */
 	enum merge_verdict verdict;
@@ -35,8 +36,7 @@ struct merge_name {
 	struct store_age age;
 	uint64_t placed_at; /* the newest age.named_at of the path's components */
 	/* Set by removals.c, for files that the cluster lacks: */
-	bool is_removed; /* the cluster has removed an earlier version of the file, or a file at its path */
-	bool is_doubtful; /* the cluster may have removed this name, and the history does not show it */
+	bool is_removed; /* the cluster may have removed an earlier version, or a file at its path */
 	/* The merge's own steps can make it look as if the cluster had removed an earlier version. */
 	bool is_successor;
 
@@ -210,7 +210,7 @@ int merge_find_origins(struct merge *m);
 
 /* ---- removals.c ---- */
 
-/* Set `is_removed`, `is_doubtful` and `is_successor` in the backup's names. All inodes of the backup up to `last_old`
+/* Set `is_removed` and `is_successor` in the backup's names. All inodes of the backup up to `last_old`
  * existed at merge_horizon(). */
 int merge_find_removals(const struct merge *m, uint64_t last_old);
 

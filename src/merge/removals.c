@@ -6,7 +6,7 @@
  *   - The file has its old name in a directory that has moved.
  *   - The backup's history leads from the old file to the new one, through renames and replacements.
  *   - The cluster's history shows that the cluster created the same path, and removed it again.
- *   - There is no history, but the backup has traces of a replacement. */
+ *   - There is no history that could show the opposite. */
 #include <errno.h>
 #include <stdlib.h>
 #include <xxhash.h>
@@ -36,7 +36,13 @@ static const struct tree_name *find_top(const struct tree_name *b)
 
 static bool is_in_changed_dir(const struct merge *m, const struct tree_name *b)
 {
-	return find_top(b)->parent->file->counterpart->attr.version > find_cluster_horizon(m);
+	const struct fs_attr *dir = &find_top(b)->parent->file->counterpart->attr;
+	/* The receipt is written to the top directory after `receipt.at`. So it is the only change up to the next
+	 * index. */
+	const bool has_only_receipt =
+	        dir->ino == FS_ROOT_INO && m->receipt.at != 0 && dir->version == m->receipt.at + 1;
+
+	return dir->version > find_cluster_horizon(m) && !has_only_receipt;
 }
 
 /* ---- reading the history ---- */
@@ -256,27 +262,6 @@ static bool has_traces_of_replacement(const struct tree_name *b)
 	       (S_ISLNK(b->file->attr.mode) && age->written_at < age->named_at);
 }
 
-/* An editor renames "f" to "f~" or "f.bak", and then creates "f". If the cluster has removed the file that is now
- * `copy`, mark "f". */
-static void mark_original_name(const struct tree_name *copy)
-{
-	char text[FS_NAME_BYTES_MAX + 1];
-	size_t len = strnlen(copy->text, FS_NAME_BYTES_MAX);
-
-	memcpy(text, copy->text, len);
-	while (--len > 0) {
-		const struct tree_name *b;
-
-		if (strchr("~.-_", text[len]) == NULL)
-			continue;
-		text[len] = '\0';
-		b = trees_find_name(copy->parent, text);
-		if (b != NULL && merge_name(b)->is_doubtful &&
-		    merge_name(b)->age.named_at >= merge_name(copy)->age.named_at)
-			merge_name(b)->is_removed = true;
-	}
-}
-
 /* Check whether the cluster has removed the name `b` from the counterpart of its directory. */
 static int check_name(const struct merge *m, const struct tree_name *b)
 {
@@ -300,9 +285,8 @@ static int check_name(const struct merge *m, const struct tree_name *b)
 		               &(struct fs_op){FS_OP_LOOKUP, .at = base->point,
 		                               .entry = {dir->attr.ino, fs_str_of(b->text)}},
 		               NULL);
-	n->is_doubtful = rc == RFS_ENOTKEPT;
-	if (n->is_doubtful)
-		n->is_removed |= has_traces_of_replacement(b);
+	if (rc == RFS_ENOTKEPT)
+		n->is_removed = true;
 	else if (rc == 0 || rc == RFS_EDESTROYED)
 		n->is_removed |= merge_horizon(m) == m->common;
 	return merge_is_unavailable(rc) ? 0 : rc;
@@ -311,11 +295,8 @@ static int check_name(const struct merge *m, const struct tree_name *b)
 /* The merge sees only the states that the history has kept. A copy that the backup's side made under another name is a
  * new file.
  *
- * Without the history from the time of the split, a file that the cluster removed can come back. That happens if the
- * backup's side removed the file and created it again, or both renamed and replaced it. So the merge warns of each new
- * name that it copies into a directory in which the cluster added or removed a name. That warning does not change the
- * exit status. In such a directory, a new name is a conflict if it has probably replaced an older file, for example
- * because the backup's side replaced the whole directory. */
+ * Without the history from the time of the split, the merge cannot tell a new file from a version of a file that the
+ * cluster removed. So each new name is then a conflict, if the cluster added or removed a name in its directory. */
 int merge_find_removals(const struct merge *m, uint64_t last_old)
 {
 	bool has_new_files = false, has_contested_dirs = false;
@@ -329,9 +310,6 @@ int merge_find_removals(const struct merge *m, uint64_t last_old)
 		if (find_top(b) == b && (rc = check_name(m, b)) != 0)
 			return rc;
 	}
-	MERGE_EACH_IN_TREE (b, m->sides.wanted.root)
-		if (is_new(m, b) && merge_inode(b->file)->is_gone)
-			mark_original_name(b);
 	if (has_new_files && m->backup.point != 0)
 		rc = follow_backup_history(m, last_old);
 	if (rc == 0 && has_contested_dirs && m->cluster.point != 0)

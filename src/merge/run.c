@@ -53,16 +53,6 @@ static void warn_of_replaced_files(struct merge_run *r)
 			          step->key);
 }
 
-static void warn_of_doubtful_files(struct merge_run *r)
-{
-	MERGE_EACH_IN_TREE (b, r->merge.sides.wanted.root)
-		if (merge_name(b)->is_doubtful && merge_name(b)->verdict == MERGE_TAKE)
-			plan_warn(&r->plan,
-			          "%s is copied, but the cluster may have removed or destroyed it. "
-			          "The history from the time of the split is missing",
-			          b->key);
-}
-
 int merge_plan(struct merge_run *r)
 {
 	struct merge *in = &r->input;
@@ -86,7 +76,6 @@ int merge_plan(struct merge_run *r)
 	plan_take_steps(&r->plan, &r->merge.trees);
 	plan_warn_of_removals(&r->plan, "");
 	warn_of_replaced_files(r);
-	warn_of_doubtful_files(r);
 	return plan_review(&r->plan, &r->failure);
 }
 

@@ -15,6 +15,7 @@ static const struct field point[] = {
 	[1] = FIELD(kind), STAMP_FIELDS,
 	[8] = FIELD(until_index), FIELD(until_ns), FIELD(bytes), FIELD_STR(name), FIELD(named_ns),
 	[13] = SOURCE_FIELDS,
+	[17] = FIELD(is_whole), FIELD(large_bytes),
 };
 #undef STRUCT
 
@@ -23,6 +24,7 @@ static const struct field status[] = {
 	[1] = FIELD(mode), FIELD(keep_s), FIELD(bytes_max), FIELD(bytes), FIELD(n_points),
 	[6] = FIELD(n_names), FIELD(oldest_index), FIELD(oldest_ns), FIELD(is_dropping),
 	[10] = FIELD(is_sampling), FIELD(is_full), FIELD(keeps_large), FIELD(lost_ns), FIELD(lost_bytes),
+	[15] = FIELD(large_bytes),
 };
 #undef STRUCT
 

@@ -11,7 +11,7 @@
 
 /* Stands for the current tree wherever the index of a history point is expected. */
 #define PAST_NOW UINT64_MAX
-/* The history does not keep the contents of files that are larger than this. */
+/* The history does not keep the contents of files that are larger than this, except in snapshots. */
 #define PAST_CONTENT_BYTES_MAX (1u << 20)
 /* Once etcd's API has stored a value larger than PAST_CONTENT_BYTES_MAX, the history uses this higher limit instead. */
 #define PAST_LARGE_BYTES_MAX (3u << 19)
@@ -139,6 +139,9 @@ struct past_point {
 	 * name. */
 	struct fs_str name;
 	int64_t named_ns;
+	/* The point is a snapshot with files of any size. It keeps `large_bytes` for them, besides `bytes`. */
+	bool is_whole;
+	uint64_t large_bytes;
 };
 
 /* How FS_OP_PAST_FIND selects a point in the history. */
@@ -152,6 +155,8 @@ struct past_status {
 	enum past_mode mode; /* what the history keeps of the root directory */
 	uint64_t keep_s, bytes_max;
 	uint64_t bytes, n_points, n_names;
+	/* What snapshots keep of large files. This is not part of `bytes`, and `bytes_max` does not limit it. */
+	uint64_t large_bytes;
 	/* The history now keeps the contents of files up to PAST_LARGE_BYTES_MAX. */
 	bool keeps_large;
 	/* The log index of the history's oldest point; 0: the history is empty. */

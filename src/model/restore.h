@@ -52,7 +52,12 @@ struct restore_step {
 	 * false, the operation fails with RFS_EPRECONDITION. */
 	uint64_t ino, version;
 	uint64_t point, old_ino;
-	int64_t mtime_ns;
+	union {
+		int64_t mtime_ns;
+		/* For RESTORE_CREATE and RESTORE_UPDATE. The contents of a large file do not fit into one operation.
+		 * So the client first copies them into this staged file, which the step consumes. */
+		uint64_t staged_ino;
+	};
 };
 
 void restore_step_put(struct buf *b, const struct restore_step *step);
@@ -72,7 +77,8 @@ enum restore_likeness {
 struct restore_verdict {
 	enum restore_likeness likeness;
 	/* The error with which restoring the old inode would fail, or 0. It is RFS_ENOTKEPT, RFS_EDESTROYED, -EACCES,
-	 * or -ENOENT if the inode did not exist at that point in the history. */
+	 * or -ENOENT if the inode did not exist at that point in the history. -EFBIG: the step needs
+	 * restore_step.staged_ino, and the nodes have not compared the contents. */
 	int err;
 	/* The bytes that a restore of this inode would use of the limit RESTORE_BYTES_MAX. */
 	uint32_t bytes;

@@ -229,6 +229,10 @@ void facts_of_history(const struct fact_output *out, const struct past_status *h
 	        {fact_number((uint64_t)h->oldest_ns / 1000000u), .page = "past_oldest_ms"},
 	        {fact_number(h->bytes), .ctl = "bytes", .page = "past_bytes",
 	         .metric = "raftfs_history_bytes", .help = "Size of the history of file versions."},
+	        {fact_number(h->large_bytes), .ctl = "large_file_bytes",
+	         .metric = "raftfs_snapshot_large_file_bytes",
+	         .help = "Space that snapshots take for large files, besides the size of the "
+	                 "history."},
 	        {fact_number(h->bytes_max), .ctl = "bytes_max", .page = "past_bytes_max",
 	         .metric = "raftfs_history_limit_bytes", .help = "Size limit of the history."},
 	        {fact_number(h->keep_s), .ctl = "keep_seconds",

@@ -10,6 +10,7 @@
 
 #include "../base/dialog.h"
 #include "../client/survey.h"
+#include "../model/text_list.h"
 #include "summary.h"
 
 /* ---- rollouts_read.c ---- */
@@ -37,6 +38,11 @@ void rollout_glance_ahead(struct cluster *c, const struct survey *s);
 int rollout_read_again(struct cluster *c, struct sync_summaries *all);
 /* Ask why the directory `key` has SYNC_STATE_MISSING. Returns a text such as "this path is not a directory". */
 const char *rollout_explain_missing(struct cluster *c, const char *key);
+
+/* Add to `names` the hosts that lack the current version because their sync has ended, although their node or a mount
+ * runs. */
+void rollout_find_running_hosts(struct cluster *c, const struct sync_summary *s,
+                                struct text_list *names);
 
 /* ---- rollouts_follow.c ---- */
 

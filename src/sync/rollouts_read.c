@@ -8,6 +8,7 @@
 #include "../cluster/admin.h"
 #include "../cluster/dirs.h"
 #include "../cluster/explain.h"
+#include "../cluster/mount_list.h"
 #include "../cluster/nodes.h"
 #include "../cluster/own_rights.h"
 #include "removed.h"
@@ -192,4 +193,47 @@ int rollout_read_again(struct cluster *c, struct sync_summaries *all)
 		rc = read_with_retries(c, &all->at[i], 0);
 	c->limit = NULL;
 	return rc;
+}
+
+/* ---- hosts that run without their sync ---- */
+
+static bool is_host_running(const struct survey *s, const struct mount_list *mounts,
+                            const char *name)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && (strcmp(survey_name_of(s, n->at.id), name) == 0 ||
+		                     (survey_name_of(s, n->at.id)[0] == '\0' &&
+		                      strcmp(n->status.hostname, name) == 0)))
+			return true;
+	for (const struct wire_mount *m = mounts->at; m < mounts->at + mounts->n; m++)
+		if (mount_is_heard(m) && strcmp(m->host, name) == 0)
+			return true;
+	return false;
+}
+
+void rollout_find_running_hosts(struct cluster *c, const struct sync_summary *s,
+                                struct text_list *names)
+{
+	const struct survey *survey = NULL;
+	struct mount_list mounts = {0};
+
+	for (size_t i = 0; i < s->board.n; i++) {
+		const struct sync_host *h = s->board.hosts[i];
+		char cert[SYNC_NAME_BYTES] = "";
+
+		if (sync_host_result(s, h) != SYNC_HOST_DOWN ||
+		    h->report.good.id == s->head.version.id)
+			continue;
+		if (survey == NULL) {
+			survey = cluster_survey(c, ROSTER_MS + 2 * client_slack_ms(c->client),
+			                        ROSTER_MS);
+			mount_list_fetch(c, survey, &mounts);
+		}
+		memcpy(cert, h->name, strcspn(h->name, ":"));
+		if (is_host_running(survey, &mounts, cert))
+			text_list_add(names, "%s", h->name);
+	}
+	free(mounts.at);
+	if (survey != NULL)
+		cluster_surveys_end(c);
 }

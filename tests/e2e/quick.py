@@ -58,7 +58,7 @@ OTHERS = """
     bad_config bad_wire api.keys_are etcdctl.urls grpc_methods deploy.a_deployment_is_one_change deploy.mistakes
     backup.the_restored_state notify.replacing_a_watched_file available.a_host_that_reboots_alone snapshot.a_restart_reads
     member.a_node_joins history_cluster.a_new_cluster work_budgets plan poor_links.a_large_file_crosses
-    screens.only_a_person runtime_libraries
+    screens.only_a_person runtime_libraries all_there.an_empty_operand all_there.a_source_without large_snapshots
 """.split()
 
 

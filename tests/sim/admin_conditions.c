@@ -205,6 +205,7 @@ bool visit_holds(struct visit *w, const struct advice *a)
 	case IF_MISADDRESSED_HOST_IS_LOST:
 	case IF_KEY_IS_LOST:
 	case IF_KEYS_ARE_LOST:
+	case IF_CONFLICTS_ARE_RESOLVED:
 	case IF_OLD_DATA_IS_NOT_NEEDED:
 	case IF_WINNERS_WORK:
 	case IF_MERGE_IS_COMPLETE:

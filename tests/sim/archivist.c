@@ -34,7 +34,7 @@ static struct fs_op choose_op(struct sim *s)
 		return set_history(s);
 	if (s->editors != NULL && editor_count_files(s) > 0 && happens(s, s->plan.modes / 2))
 		return editor_choose_dir_mode(s);
-	if (happens(s, 600))
+	if (happens(s, s->plan.snapshots != 0 ? 100 : 600))
 		return (struct fs_op){.kind = FS_OP_NONE};
 	return (struct fs_op){happens(s, 500) ? FS_OP_PAST_NAME : FS_OP_PAST_UNNAME,
 	                      .past.name = name};

@@ -56,6 +56,7 @@ static const struct counter {
         COUNTER(dropped, "points dropped", 70000),
         COUNTER(points_read, "points read", 90000),
         COUNTER(not_kept, "contents not kept", 20000),
+        COUNTER(large_read, "large files read from snapshots", 100),
         COUNTER(restored, "files restored", 1000),
         COUNTER(scrubs, "scrubbed disks searched", 200),
         COUNTER(versions_kept, "versions kept", 200000),

@@ -16,7 +16,7 @@ struct sim_totals {
 	uint64_t not_sent;
 	uint64_t joined, turned_away, revoked, renewed, authorities;
 	uint64_t rules, allowed, forbidden, events;
-	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
+	uint64_t points, samples, dropped, points_read, not_kept, large_read, restored, scrubs;
 	uint64_t versions_kept, versions_left_out, versions_defended;
 	uint64_t moves, old_states;
 	uint64_t decisions, voided, spoiled, repairs;

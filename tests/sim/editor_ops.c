@@ -83,6 +83,9 @@ static uint64_t choose_offset(struct sim *s)
 	                                   STORE_CHUNK_BYTES,
 	                                   2 * STORE_CHUNK_BYTES + 9};
 
+	if (s->plan.snapshots != 0 && happens(s, s->plan.snapshots))
+		return (happens(s, 900) ? PAST_LARGE_BYTES_MAX : PAST_CONTENT_BYTES_MAX) +
+		       PICK(s, offsets);
 	if (happens(s, s->plan.huge))
 		return PAST_CONTENT_BYTES_MAX - (happens(s, 700) ? 800 : 0);
 	return PICK(s, offsets);

@@ -85,7 +85,7 @@ static void tune_history(struct sim_plan *p)
 		p->burst = MAX(p->burst, 11);
 	if (p->burst > 10 && p->editors != 0) {
 		p->editors = 1;
-		p->huge = 0;
+		p->huge = p->snapshots = 0;
 		p->client_think_us = MAX(p->client_think_us, 70000);
 	}
 }

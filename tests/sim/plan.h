@@ -113,6 +113,8 @@ struct sim_plan {
 	uint64_t modes;
 	/* Probability that an editor's file grows to the largest size that the history keeps. */
 	uint64_t huge;
+	/* Probability that an editor changes a part of a file that only snapshots keep. Snapshots are then frequent. */
+	uint64_t snapshots;
 	uint64_t large; /* probability that a client makes a large write, of SIM_NUMBERS numbers */
 	uint64_t scripts; /* the seed that selects which scripts the workstations run */
 

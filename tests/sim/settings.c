@@ -74,6 +74,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         OPTION(burst, 150, 11, 23),
         OPTION(modes, 450, 1, 1000),
         OPTION(huge, 150, 1, 100),
+        OPTION(snapshots, 150, 100, 500),
         MIXED(large, 130, 130, 200, 0, 1000),
         NUMBER(scripts, 1, 999),
 

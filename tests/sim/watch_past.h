@@ -39,6 +39,8 @@ struct watched_entry {
 	int64_t date_ns;
 	/* When the leader accepted the change, on the cluster's monotonic (steady) clock; 0: not known. */
 	uint64_t accepted_ns;
+	/* If this entry's point became a snapshot with large files: the entries that created and deleted it, or 0. */
+	raft_index whole_from, whole_until;
 };
 
 struct watched_inode {

@@ -47,6 +47,15 @@ static bool was_truncated_while_kept(const struct past_watch *w, uint64_t point,
 	return false;
 }
 
+static bool is_whole_snapshot(const struct check *c, uint64_t point)
+{
+	const struct watched_entry *e = &c->w->entries[point];
+	const raft_index applied = store_applied(c->store).index;
+
+	return e->whole_from != 0 && e->whole_from <= applied &&
+	       (e->whole_until == 0 || applied < e->whole_until);
+}
+
 /* Whether the history is allowed to answer with `err` for the contents or extended attributes (`part`) of `f` at
  * `point`. */
 static bool may_lack(const struct check *c, uint64_t point, const struct copied_file *f,
@@ -57,6 +66,7 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 	const struct copied_file *now =
 	        tree_find_inode(&w->entries[store_applied(c->store).index].tree, f->attr.ino);
 	const bool has_changed = now == NULL || now->attr.version != f->attr.version;
+	const bool is_whole = is_whole_snapshot(c, point);
 	const bool is_shorter = now != NULL && now->attr.size < f->attr.size;
 	const bool knows_mode =
 	        is_shorter && part == COPIED_CONTENT && was_truncated_while_kept(w, point, f);
@@ -67,10 +77,12 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 		return false;
 	return (n->metadata_at >= point &&
 	        (f->mode == PAST_METADATA || (!knows_mode && EXCUSED(HISTORY_MODE_UNKNOWN)))) ||
-	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX) ||
-	       (watch_loads_may_lack(w, c->store, point, f->attr.ino) &&
+	       (has_changed && !is_whole && part == COPIED_CONTENT &&
+	        f->attr.size > PAST_CONTENT_BYTES_MAX) ||
+	       (!is_whole && watch_loads_may_lack(w, c->store, point, f->attr.ino) &&
 	        EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||
-	       (has_changed && watch_past_may_have_omitted(w, point)) ||
+	       (has_changed && (!is_whole || w->rules_at >= point) &&
+	        watch_past_may_have_omitted(w, point)) ||
 	       (now == NULL && w->metadata_at >= point && EXCUSED(HISTORY_MODE_UNKNOWN)) ||
 	       (is_shorter && w->metadata_at >= point && EXCUSED(METADATA_MODE_OVERTAKES_CLEANUP));
 }
@@ -134,6 +146,9 @@ static void check_file(const struct check *c, uint64_t point, const struct copie
 		const int err = found->parts[part].err;
 
 		s->totals.not_kept += err != 0;
+		s->totals.large_read += err == 0 && part == COPIED_CONTENT &&
+		                        found->attr.size > PAST_LARGE_BYTES_MAX &&
+		                        is_whole_snapshot(c, point);
 		if (err != 0 && expected->mode != PAST_OFF &&
 		    !may_lack(c, point, expected, part, err))
 			sim_fail(s, "node %u: reading '/%s' at point %llu gives %d", c->node,

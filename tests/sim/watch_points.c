@@ -168,16 +168,31 @@ static size_t find_name(const struct past_watch *w, struct fs_str text)
 	return i;
 }
 
+static void remove_name(struct past_watch *w, size_t i)
+{
+	const uint64_t point = w->names[i].point;
+
+	memset(&w->names[i], 0, sizeof(w->names[i]));
+	for (size_t k = 0; k < PAST_NAMES_MAX; k++)
+		if (w->names[k].point == point)
+			return;
+	w->entries[point].whole_until = w->n_entries - 1;
+}
+
 static void follow_names(struct past_watch *w, const struct fs_op *op, const struct fs_result *res)
 {
 	const size_t i = find_name(w, op->kind == FS_OP_PAST_NAME ? FS_STR("") : op->past.name);
 
 	if (op->kind == FS_OP_PAST_UNNAME)
-		memset(&w->names[i], 0, sizeof(w->names[i]));
+		remove_name(w, i);
 	if (op->kind != FS_OP_PAST_NAME)
 		return;
 	memcpy(w->names[i].text, op->past.name.p, op->past.name.len);
 	w->names[i].point = res->value;
+	if (store_version(w->sim->newest) >= FS_VERSION_2_0) {
+		w->entries[res->value].whole_from = w->n_entries - 1;
+		w->entries[res->value].whole_until = 0;
+	}
 	if (read_point_before(w, PAST_NOW).stamp.index != res->value)
 		sim_fail(w->sim, "point %llu gets a name, but is not the present tree",
 		         ull(res->value));
@@ -199,7 +214,7 @@ static void check_names(struct past_watch *w)
 			sim_fail(w->sim, "the name of point %llu gives point %llu and the error %d",
 			         ull(w->names[i].point), ull(res.value), res.err);
 		if (w->mode == PAST_OFF)
-			memset(&w->names[i], 0, sizeof(w->names[i]));
+			remove_name(w, i);
 	}
 }
 
@@ -363,6 +378,8 @@ const char *watch_points_find_work(const struct sim *s)
 		return NULL;
 	if (w->status.is_dropping || (w->mode == PAST_OFF && w->status.bytes > 0))
 		return "has not finished dropping points";
+	if (w->status.n_names == 0 && w->status.large_bytes > 0)
+		return "keeps large files although it has no snapshot";
 	if (w->has_excess || awaits_trimming(s->past))
 		return "has a history with too many bytes";
 	now_ns = store_steady_ns(s->newest);

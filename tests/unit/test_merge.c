@@ -1,6 +1,7 @@
 /* Tests `raftctl merge` between stores in memory. Each side is built by a script of shell-like commands, which are
  * separated by semicolons. */
 #include "../../src/merge/merge_priv.h"
+#include "../../src/model/deploy.h"
 #include "../../src/model/file_step.h"
 #include "../support/rng.h"
 #include "store_kit.h"
@@ -11,7 +12,6 @@
 static struct kit cluster;
 static uint64_t common;
 static bool has_history;
-static size_t n_warnings;     /* of the last merge */
 static unsigned changes_left; /* the merge is killed after this many changes */
 static const char *meanwhile; /* a script that runs before the merge's next SETATTR */
 
@@ -34,6 +34,21 @@ static uint64_t find_parent(struct kit *k, const char *path)
 static const char *last_name(const char *path)
 {
 	return strrchr(path, '/') != NULL ? strrchr(path, '/') + 1 : path;
+}
+
+/* Of a directory without subdirectories. */
+static uint64_t fingerprint_of(struct kit *k, const char *dir)
+{
+	const uint64_t ino = find_ino(k, dir, strlen(dir));
+	uint64_t sum = ino;
+	struct fs_dirent d;
+
+	if (ino == 0)
+		return 0;
+	OK(kit_read(k, &(struct fs_op){FS_OP_READDIR, .ino = ino, .list.bytes_max = 1u << 16}));
+	for (struct reader r = reader_of(k->res.data, k->res.data_len); fs_dirent_next(&r, &d);)
+		sum += deploy_hash_name(ino, d.name, &d.attr);
+	return sum;
 }
 
 /* Deploy to the top-level directory `dir`. Each character of `names` is a file, which `kind` writes or removes. */
@@ -62,9 +77,10 @@ static int deploy(struct kit *k, const char *dir, const char *names, enum file_s
 		}
 		file_step_put(&plan, &step);
 	}
-	/* A missing directory passes the check for concurrent changes. */
-	rc = kit_do(k, &(struct fs_op){FS_OP_DEPLOY, .deploy = {FS_STR("none"), .steps = plan.data,
-	                                                        (uint32_t)plan.len}});
+	rc = kit_do(k,
+	            &(struct fs_op){FS_OP_DEPLOY,
+	                            .deploy = {kit_str(dir), .fingerprint = fingerprint_of(k, dir),
+	                                       plan.data, (uint32_t)plan.len}});
 	buf_free(&plan);
 	buf_free(&staged);
 	return rc;
@@ -226,7 +242,6 @@ static struct words merge(struct kit *backup)
 	struct words conflicts = {"killed"};
 
 	ck_assert_msg(merge_plan(&r) == 0, "%s", r.failure.text);
-	n_warnings = r.plan.warnings.n;
 	if (merge_execute(&r) == 0)
 		conflicts = join_words(&r.merge.conflicts);
 	else
@@ -279,7 +294,7 @@ static const struct {
         {"put d/a 0", "mv d e", "put d/n 2", "d e", "d/ d/a=0 d/n=2"},
         {"put d/a 0; put d/b 0", "mv d e", "rm d/a", "d e e/a", "d/ d/b=0"},
         {"put d/a 0; put d/b 0", "mv d e; put t 1; mv t e/a", "rm d/a", "d e e/a", "d/ d/b=0"},
-        {"put a 0; put z 0", "mv a a~; put a 1; put n 1", "rm a", "a a~", "n=1 z=0"},
+        {"put a 0; put z 0", "mv a a~; put a 1", "rm a", "a a~", "z=0"},
         {"symlink a x", "symlink t y; mv t a", "rm a", "a", ""},
         {"put d/a 0; put d/k 0", "put n/a 0; put n/k 0; rm d; mv n d", "rm d/k", "d/k", "d/ d/a=0"},
         {"put p/a 0; put q/b 0", "mv p q/p", "mv q p/q", "p q/p", "p/ p/a=0 p/q/ p/q/b=0"},
@@ -292,7 +307,8 @@ static const struct {
         {"put r/.git/a 0", "put r/.git/a 1", "put r/f 2", "", "r/ r/.git/ r/.git/a=1 r/f=2"},
         {"put a 0; put b 0; put c 0", "rm a; mv b d; put c 1; put n 1",
          "rm a; mv b d; put c 1; put n 1", "", "c=1 d=0 n=1"},
-        {"put d/a 0", "put d/n 1", "chmod d; put d/m 2", "", "d/* d/a=0 d/m=2 d/n=1"},
+        {"put d/a 0; put e/a 0", "put d/a 1; put e/n 1", "chmod d; put d/m 2", "",
+         "d/* d/a=1 d/m=2 e/ e/a=0 e/n=1"},
 };
 
 START_TEST(test_merge_keeps_the_clusters_state_of_what_both_sides_touched)
@@ -334,16 +350,27 @@ START_TEST(test_merge_finds_removals_in_the_history)
 }
 END_TEST
 
-START_TEST(test_merge_warns_if_a_new_file_may_be_a_removed_one)
+/* Without the history, an added name in the cluster's directory looks like a removed one. */
+static const struct {
+	const char *cluster, *files, *conflicts_without_history, *files_without_history;
+} neighbours[] = {
+        {"put a 2", "a=2 n=1", "", "a=2 n=1"},
+        {"rm a", "n=1", "n", ""},
+        {"put m 2", "a=0 m=2 n=1", "n", "a=0 m=2"},
+};
+
+START_TEST(test_merge_holds_back_a_new_file_that_may_be_a_removed_one)
 {
-	const bool removes = _i / 2 == 1;
+	auto row = &neighbours[_i / 2];
 	struct kit backup;
 
 	has_history = _i % 2 == 1;
 	open_side(&backup, "put a 0", "put n 1", false);
-	open_side(&cluster, "put a 0", removes ? "rm a" : "put a 2", false);
-	check_merge(&backup, "", removes ? "n=1" : "a=2 n=1");
-	ck_assert_uint_eq(n_warnings, removes && !has_history);
+	open_side(&cluster, "put a 0", row->cluster, false);
+	if (has_history)
+		check_merge(&backup, "", row->files);
+	else
+		check_merge(&backup, row->conflicts_without_history, row->files_without_history);
 	kit_close(&backup);
 	kit_close(&cluster);
 }
@@ -358,7 +385,8 @@ static const struct {
         {"put a 0", "put n 1", "put n 3", "put n 2", "n", "a=0 n=3"},
         {"put a 0", "put n 1", "rm n", "mv n m", "m", "a=0"},
         {"put a 0", "put n 1", "mv n m", "rm n", "m", "a=0 m=1"},
-        {"put a 0", "put a 1; put n 1", "put a 3; rm n", "put o 2", "", "a=3 o=2"},
+        {"put a 0; put d/a 0", "put a 1; put n 1", "put a 3; rm n", "put d/o 2", "",
+         "a=3 d/ d/a=0 d/o=2"},
 };
 
 START_TEST(test_merge_of_a_lagging_host_hides_no_later_change)
@@ -510,7 +538,8 @@ int main(void)
 	tcase_add_loop_test(t, test_merge_of_a_lagging_host_hides_no_later_change, 0,
 	                    2 * COUNT(returns));
 	tcase_add_loop_test(t, test_merge_finds_removals_in_the_history, 0, COUNT(removals));
-	tcase_add_loop_test(t, test_merge_warns_if_a_new_file_may_be_a_removed_one, 0, 4);
+	tcase_add_loop_test(t, test_merge_holds_back_a_new_file_that_may_be_a_removed_one, 0,
+	                    2 * COUNT(neighbours));
 	tcase_add_test(t, test_merge_of_uncommitted_entries_settles_nothing_of_a_later_term);
 	tcase_add_test(t, test_merge_does_not_take_a_concurrent_write_for_its_own);
 	tcase_add_test(t, test_merge_does_not_recreate_a_directory_that_moves_meanwhile);

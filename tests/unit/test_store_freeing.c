@@ -610,18 +610,25 @@ START_TEST(test_verify_finds_used_contents_among_those_to_be_freed)
 	ck_assert_int_eq(kit_resize(&k, cut, CUT), 0);
 	kit_verify(&k);
 	switch (_i) {
-	case 0: store_content_free(k.s, (struct store_content){g, 0}, CHUNKS); break;
+	case 0: store_content_free(k.s, (struct store_content){.number = g}, CHUNKS); break;
 	case 1: put_record(record_key(RECORD_FREEING, 0, 99), zero, sizeof(zero)); break;
-	case 2: store_content_free(k.s, (struct store_content){k.s->m.next_ino, 0}, CHUNKS); break;
+	case 2:
+		store_content_free(k.s, (struct store_content){.number = k.s->m.next_ino}, CHUNKS);
+		break;
 	case 3: put_record(record_key(RECORD_FREEING, 0, 99), zero, sizeof(zero) - 1); break;
 	case 4: put_record(record_key(RECORD_CHUNK, f, 0), "x", 1); break;
 	case 5: put_record(record_key(RECORD_CHUNK, ROOT, 0), "x", 1); break;
-	case 7: store_content_cut(k.s, (struct store_content){cut, 0}, cut, CHUNKS - 1); break;
-	case 8: store_content_cut(k.s, (struct store_content){cut, 0}, cut, STAYS - 1); break;
-	case 9: store_content_cut(k.s, (struct store_content){cut, 0}, g, STAYS); break;
-	case 10: store_content_cut(k.s, (struct store_content){g, 0}, f, CHUNKS); break;
+	case 7:
+		store_content_cut(k.s, (struct store_content){.number = cut}, cut, CHUNKS - 1);
+		break;
+	case 8:
+		store_content_cut(k.s, (struct store_content){.number = cut}, cut, STAYS - 1);
+		break;
+	case 9: store_content_cut(k.s, (struct store_content){.number = cut}, g, STAYS); break;
+	case 10: store_content_cut(k.s, (struct store_content){.number = g}, f, CHUNKS); break;
 	case 11:
-		store_content_cut(k.s, (struct store_content){k.s->m.next_ino++, 0}, g, CHUNKS);
+		store_content_cut(k.s, (struct store_content){.number = k.s->m.next_ino++}, g,
+		                  CHUNKS);
 		break;
 	default: {
 		struct record_key key = record_key(RECORD_FREEING, 0, f);
@@ -647,7 +654,7 @@ START_TEST(test_contents_cannot_be_freed_twice)
 	uint64_t f = filled("f", 'o', LARGE);
 
 	ck_assert_int_eq(kit_resize(&k, f, 0), 0);
-	store_content_free(k.s, (struct store_content){f, 0}, CHUNKS);
+	store_content_free(k.s, (struct store_content){.number = f}, CHUNKS);
 	ck_assert_int_eq(k.s->fail.code, RFS_ECORRUPT);
 	store_close(k.s);
 	setup();

@@ -162,13 +162,13 @@ START_TEST(test_a_large_file_gets_its_attributes_back_but_not_its_contents)
 	point = keep_point();
 	OK(RUN(FS_OP_SETATTR, .ino = ino, .attr = {.mode = 0600, .valid = FS_SET_MODE}));
 	ck_assert_int_eq(compare(point, ino, ino).likeness, RESTORE_DIFFERS);
-	ck_assert_int_eq(compare(point, ino, 0).err, RFS_ENOTKEPT);
+	ck_assert_int_eq(compare(point, ino, 0).err, -EFBIG); /* the caller must stage a copy */
 	OK(restore(STEPS(update("large", point, ino))));
 	ck_assert_int_eq(compare(point, ino, ino).likeness, RESTORE_SAME);
 	OK(RUN(FS_OP_WRITE, .ino = ino, .write = {0, "z", 1}));
-	ck_assert_int_eq(compare(point, ino, ino).err, RFS_ENOTKEPT);
-	ck_assert_int_eq(restore(STEPS(update("large", point, ino))), RFS_ENOTKEPT);
-	ck_assert_int_eq(restore(STEPS(create("copy", point, ino))), RFS_ENOTKEPT);
+	ck_assert_int_eq(compare(point, ino, ino).err, -EFBIG);
+	ck_assert_int_eq(restore(STEPS(update("large", point, ino))), -EFBIG);
+	ck_assert_int_eq(restore(STEPS(create("copy", point, ino))), -EFBIG);
 }
 END_TEST
 

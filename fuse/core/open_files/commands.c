@@ -176,13 +176,16 @@ static void find_owner(struct mount *m, struct command_thread *t, bool is_outsid
 {
 	const struct mount_processes *ask = m->shell->processes;
 	struct process p = {.pid = t->tid, .label = t->label};
+	pid_t own_pid;
 
 	if (ask->get_ids(m, t->tid, &p.pid, &p.parent) && p.pid != t->tid &&
 	    !ask->get_label(m, p.pid, &p.label))
 		p.label = t->label;
 	memcpy(t->program, p.label.name, sizeof(t->program));
+	own_pid = p.pid;
 	if (is_outside_exec)
 		go_to_program_of_worker(m, &p);
+	t->is_worker = p.pid != own_pid && !runs_helpers(&p);
 	for (unsigned i = 0; i < ANCESTORS_MAX && go_to_program_of_helper(m, &p); i++)
 		continue;
 	t->owner = owner_of(&p);
@@ -209,7 +212,7 @@ static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid,
 	struct thread_label label;
 
 	if (!get_label(m, tid, &label))
-		return (struct command_thread){.label.job = user, .owner = user};
+		return (struct command_thread){.label.job = user, .is_worker = true, .owner = user};
 	if (t->tid != tid || now - t->last_ms >= PAUSE_MS || t->label.job != label.job ||
 	    strcmp(t->label.name, label.name) != 0) {
 		*t = (struct command_thread){.tid = tid, .label = label};
@@ -279,8 +282,11 @@ static struct command_ref choose_command(struct mount *m, const struct command_t
 	const uint64_t now = mount_now_ms(m);
 	const uint32_t old_number = c->number;
 
-	if (c->number == 0 || now - c->last_ms >= PAUSE_MS ||
-	    (!t->has_passes && begins_second_version(m, c->number, op)))
+	if (c->number != 0 && now - c->last_ms >= PAUSE_MS)
+		c->number = t->is_worker ? 0 : c->number + SOURCE_RESUME_STEP;
+	else if (c->number != 0 && !t->has_passes && begins_second_version(m, c->number, op))
+		c->number = 0;
+	if (c->number == 0)
 		c->number = new_number(m);
 	if (op->kind == FS_OP_RENAME)
 		mark_renamed(m, old_number, c->number, op);

@@ -11,6 +11,9 @@
  * file again, renaming another file over it, or removing it. Removing a temporary file begins no command. The five
  * programs above work in several passes, so only a pause ends their commands.
  *
+ * The number of a command that follows a pause shows which one it continues (model/source.h). So `raftctl undo` notices
+ * the earlier parts of a slow program such as `rm -i`.
+ *
  * All changes through an open file belong to the command that opened it, until a pause of 60 s.
  *
  * All tables have a fixed size, and drop their oldest entries. */

@@ -45,6 +45,8 @@ struct command_thread {
 	/* The thread's program may write a file several times in one run, as rsync does. The second write then begins
 	 * no new command. Only idle time does. */
 	bool has_passes;
+	/* The thread's process may be one of many that share the owner, such as a shell's child for a redirection. */
+	bool is_worker;
 	uint64_t owner, last_ms;
 };
 

@@ -537,6 +537,7 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&
 	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_VERSION)) != 0 &&
 	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_AUTHOR)) != 0 &&
+	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_DEPLOYED)) != 0 &&
 	    !key_table_has_xattr(op->xattr.name))
 		return answer_error(res, -ENODATA);
 	a = find_answer(e, question_of(op));

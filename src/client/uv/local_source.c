@@ -2,10 +2,12 @@
  * process session, and reads the names of users from /etc/passwd. */
 #include "local_source.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <pwd.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -40,6 +42,28 @@ uint64_t local_source_job(pid_t tid)
 	if (seed == 0)
 		seed = hash_pid_namespace();
 	return session >= 0 ? XXH3_64bits_withSeed(&session, sizeof(session), seed) | 1 : 0;
+}
+
+bool local_source_is_running(uint64_t job, const char *program)
+{
+	DIR *proc = opendir("/proc");
+	bool is_running = false;
+
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream
+	for (const struct dirent *e; proc != NULL && !is_running && (e = readdir(proc)) != NULL;) {
+		const pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+		char path[32], name[SOURCE_PROGRAM_BYTES + 1] = "";
+
+		if (pid <= 0 || local_source_job(pid) != job)
+			continue;
+		(void)snprintf(path, sizeof(path), "/proc/%d/comm", pid);
+		(void)files_read_start(path, name, sizeof(name) - 1);
+		name[strcspn(name, "\n")] = '\0';
+		is_running = strcmp(name, program) == 0;
+	}
+	if (proc != NULL)
+		(void)closedir(proc);
+	return is_running;
 }
 
 /* ---- users ---- */

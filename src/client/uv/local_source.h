@@ -9,6 +9,8 @@
 /* Returns the number that identifies the process session (getsid(2)) of thread `tid`, for change_source.job. Mounts and
  * raftctl compute the same number. Returns 0 if there is no such thread. */
 uint64_t local_source_job(pid_t tid);
+/* Whether a process of `job` with the name `program` runs on this host. */
+bool local_source_is_running(uint64_t job, const char *program);
 
 /* Returns the name of a user in /etc/passwd, or "" if there is none or it is too long. A mount would deadlock if it
  * read one of its own files, so this uses no NSS, follows no symbolic link, and reads no file of raftfs. Names are

@@ -303,9 +303,21 @@ void advise_adding_hosts(struct diagnosis *d)
 
 void advise_recover(struct diagnosis *d, const struct node_facts *node, const struct node_ids *kept)
 {
+	const struct survey_node *own = facts_answer_of(d->facts, node->at.id);
+	const struct newest_backup *backup = &d->facts->newest_backup;
+	const bool has_newer_backup = own != NULL && backup->index > own->status.last;
+
 	advise_node_stop(d, node);
-	ADVISE(d, STEP_RECOVER, .node = node->at.id, .nodes = *kept);
+	ADVISE(d, STEP_RECOVER, .node = node->at.id, .nodes = *kept, .is_forced = has_newer_backup);
 	advise_node_resume(d, node);
+	if (!has_newer_backup)
+		return;
+	report_explained(
+	        d->report, STEP_FIX,
+	        report_on_cluster(d->report,
+	                          SHELL_LINE("raftctl", "merge", shell_path(backup->path).text,
+	                                     "--after", shell_number(own->status.applied).text)),
+	        "this backup is newer than the node. Merge it before later backups displace it");
 }
 
 void advise_freeing_id(struct diagnosis *d)

@@ -28,12 +28,19 @@ static bool report_finding(struct diagnosis *d, const struct survey_node *n,
 	return is_urgent;
 }
 
-/* Warn if this host's backup timer is off, or if its last backup was deleted. Returns true if neither is the case. */
+/* Report if this host's backup disk is not mounted, its timer is off, or its last backup was deleted. Returns true if all
+ * is well. */
 static bool check_own_backups(struct diagnosis *d, const struct wire_backup_report *own)
 {
 	const struct facts *f = d->facts;
 
-	if (own->enabled_s != 0 && f->is_backup_timer_off) {
+	if (f->backup_volume_err.code != 0) {
+		report_add(d->report, FINDING_PROBLEM, "%s", f->backup_volume_err.msg);
+		report_task(d->report, STEP_FIX,
+		            "mount that disk, or choose another directory with 'raftctl backups on "
+		            "--backup-dir'");
+		advise_host_command(d, SHELL_LITERAL("raftctl backups now"), NULL);
+	} else if (own->enabled_s != 0 && f->is_backup_timer_off) {
 		report_add(d->report, FINDING_WARNING,
 		           "the daily backup timer is stopped or disabled");
 		advise_host_command(d, SHELL_LITERAL("raftctl backups on"), NULL);
@@ -56,7 +63,7 @@ static bool are_all_off(const struct survey *s)
 	return true;
 }
 
-static void report_old_data(const struct old_data *old, struct report *r)
+static void report_old_data(const struct old_data *old, bool has_conflicts, struct report *r)
 {
 	for (size_t i = 0; i < old->n; i++) {
 		struct buf text = {0};
@@ -64,7 +71,7 @@ static void report_old_data(const struct old_data *old, struct report *r)
 		old_data_describe(&old->items[i], &text);
 		report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
 		report_step(r, STEP_EXAMINE, SHELL_LINE("ls", "-l", old->items[i].dir));
-		if (!old->items[i].may_need_merge) {
+		if (!old->items[i].may_need_merge && !has_conflicts) {
 			ONLY_IF(r, IF_OLD_DATA_IS_NOT_NEEDED);
 			report_step(r, STEP_FIX, old_data_delete_command(&old->items[i]));
 		}
@@ -83,7 +90,7 @@ void diagnose_backups(struct diagnosis *d)
 	bool is_backup_bad = false, is_copy_bad = false;
 	struct buf text = {0};
 
-	report_old_data(&f->old_data, r);
+	report_old_data(&f->old_data, f->conflicts.count > 0, r);
 	if (!f->has_record || f->host.is_witness || !f->survey->answered)
 		return;
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;

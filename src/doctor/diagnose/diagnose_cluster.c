@@ -126,6 +126,8 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 {
 	struct report *r = d->report;
 
+	if (!view_node_runs(d->survey, n->at.id))
+		r->check = CHECK_NODES;
 	if (n->at.id != 0)
 		report_add(r, FINDING_PROBLEM, "this host cannot reach node %llu%s: %s",
 		           ull(n->at.id),
@@ -133,6 +135,7 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 		           n->err.msg);
 	else
 		report_add(r, FINDING_PROBLEM, "this host cannot reach a node: %s", n->err.msg);
+	r->check = CHECK_PORTS;
 	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
 		if (has_other_cluster_file(d, n))
 			advise_comparing_cluster_files(d, n);
@@ -474,6 +477,9 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 		advise_examining_nodes(d);
 	if (may_have_moved && !f->survey->answered)
 		ADVISE(d, STEP_CHECK_OUTGOING);
+	if (n_missing > 0)
+		advise_asking_all_hosts(d);
+	diagnose_lost_majority(d);
 	advise_if_any_running(d);
 	/* Offer this even after ECONNREFUSED, because the refusal may come from another machine that has taken over the
 	 * node's old address. */
@@ -494,15 +500,12 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	}
 	for (size_t i = 0; i < n_missing; i++)
 		advise_if_left_out(d, missing[i]);
-	if (n_missing > 0) {
-		advise_asking_all_hosts(d);
+	if (n_missing > 0)
 		advise_if_third_side_works(d);
-	}
 	if (has_unreachable && f->has_record) {
 		ONLY_IF(d->report, IF_CLUSTER_WAS_RESTORED);
 		advise_rejoining(d);
 	}
-	diagnose_lost_majority(d);
 	d->explains_no_quorum = true;
 }
 

@@ -188,6 +188,14 @@ void diagnose_sync(const struct sync_facts *sync, struct report *r)
 
 	r->check = CHECK_SYNC;
 	report_gaps(r, &sync->dirs, sync->search_error);
+	if (sync->failed_unit[0] != '\0') {
+		report_add(r, FINDING_WARNING, "%s has failed, so this host keeps its old files",
+		           sync->failed_unit);
+		report_explained(r, STEP_EXAMINE,
+		                 SHELL_LINE("journalctl", "-u", sync->failed_unit, "-n", "30"),
+		                 "shows why");
+		report_step(r, STEP_FIX, SHELL_LINE("systemctl", "restart", sync->failed_unit));
+	}
 	if (sync->are_rules_unreadable) {
 		report_add(r, FINDING_WARNING,
 		           "cannot read the access rules of the synced directories");

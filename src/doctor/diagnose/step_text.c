@@ -365,6 +365,8 @@ static void word_step(struct wording *w, const struct step *s)
 		          "--cluster", f->cfg.path);
 		if (s->nodes.n > 0)
 			SHELL_ADD(c, "--keep", list_ids(&s->nodes).text);
+		if (s->is_forced)
+			SHELL_ADD(c, "--ignore-newer-backup");
 		report_remark(r, "shows which changes may be lost, and which option to add to "
 		                 "confirm the recovery");
 		break;

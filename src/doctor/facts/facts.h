@@ -2,6 +2,8 @@
 #ifndef RFS_DOCTOR_FACTS_FACTS_H
 #define RFS_DOCTOR_FACTS_FACTS_H
 
+#include "../../backup/own_backups.h"
+#include "../../cluster/conflicts.h"
 #include "../../base/dir_summary.h"
 #include "../../datadir/lock.h"
 #include "../../datadir/split_files.h"
@@ -162,6 +164,8 @@ struct sync_facts {
 	int search_error;           /* why the directories could not be listed, or 0 */
 	struct access_table *rules; /* NULL if the cluster has none, or they were not read */
 	bool are_rules_unreadable;
+	char failed_unit
+	        [HOST_PROPERTY_BYTES]; /* a raftfs-sync@ unit of this host that has failed, or "" */
 };
 
 struct facts {
@@ -231,6 +235,9 @@ struct facts {
 	bool has_old_drop_in, has_unused_old_copy;
 	bool is_backup_timer_off; /* valid only if `has_record` and `has_services` are set */
 	bool lacks_backup_file;   /* the last good backup of this host was deleted */
+	struct rfs_err backup_volume_err; /* set if the disk for the backups is not mounted */
+	struct newest_backup newest_backup;
+	struct conflict_note conflicts;
 
 	/* The status of all nodes. NULL if they could not be queried, and `survey_err` then says why. */
 	struct survey *survey;

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+#include "../../backup/backup_volume.h"
 #include "../../base/clock.h"
 #include "../../client/health/warnings.h"
 #include "../../host/setup/host_local.h"
@@ -103,6 +104,22 @@ static int probe_file(const void *path, void *result)
 	return access(path, F_OK) == 0 ? 0 : -errno;
 }
 
+static int probe_newest_backup(const void *cluster_file, void *found)
+{
+	own_backups_find_newest(cluster_file, backup_dir_read_index, found);
+	return 0;
+}
+
+static int probe_volume(const void *cluster_file, void *err)
+{
+	struct backup_plan plan = {0};
+
+	if (own_backups_load_plan(cluster_file, &plan, &(struct rfs_err){0}) == 0 &&
+	    plan.enabled_s != 0)
+		(void)backup_volume_check(&plan, err);
+	return 0;
+}
+
 static void gather_backups(struct facts *f, uint64_t timeout_ms)
 {
 	const struct survey_node *own = facts_answer_of(f, f->host.id);
@@ -110,6 +127,11 @@ static void gather_backups(struct facts *f, uint64_t timeout_ms)
 
 	if (!f->has_record || own == NULL)
 		return;
+	(void)probe_run(f->config_path, &f->backup_volume_err, sizeof(f->backup_volume_err),
+	                timeout_ms, probe_volume);
+	if (!tolerance_of_survey(f->survey).has_quorum)
+		(void)probe_run(f->config_path, &f->newest_backup, sizeof(f->newest_backup),
+		                timeout_ms, probe_newest_backup);
 	f->lacks_backup_file =
 	        own->status.backup.good_s != 0 && probe_run(own->status.backup.file, &(char){0}, 1,
 	                                                    timeout_ms, probe_file) == -ENOENT;
@@ -203,13 +225,15 @@ void gather_facts(struct facts *f, struct connection *connection,
 	gather_certificates(f, timeout_ms);
 	gather_rights(f, connection, timeout_ms);
 	gather_quota(f, connection);
+	if (f->survey != NULL && tolerance_of_survey(f->survey).reaches_leader)
+		(void)conflicts_read(&connection->cluster, &f->conflicts);
 	if (f->survey != NULL && !interrupts_pending())
 		mount_list_fetch(&connection->cluster, f->survey, &f->all_mounts);
 	if (f->config_err.code == 0)
 		gather_mounts(f, timeout_ms);
 	gather_root_permissions(f, timeout_ms);
 	gather_backups(f, timeout_ms);
-	if (f->has_record && !host_has_data(&f->host))
+	if (f->has_record)
 		old_data_find(&f->old_data, &f->host, timeout_ms);
 	f->now_s = time(NULL);
 	if (f->survey != NULL && !interrupts_pending())

@@ -1,6 +1,7 @@
 /* For each directory that hosts copy with `raftctl sync`, reads the state of its rollout, and the access rules that
  * protect the directory. */
 #include "../../cluster/own_rights.h"
+#include "../../host/programs/host_runner.h"
 #include "../../sync/rollouts.h"
 #include "gather.h"
 
@@ -17,6 +18,8 @@ void gather_sync(struct facts *f, struct connection *connection)
 	struct sync_facts *sync = &f->sync;
 	struct own_rights rights = {0};
 
+	if (f->has_services)
+		host_find_failed_unit("raftfs-sync@*", sync->failed_unit);
 	sync->search_error = rollout_glance(&connection->cluster, f->survey,
 	                                    connection->cluster.timeout_ms, &sync->dirs);
 	/* Read the access rules only if the cluster has any. Without rules, the administrator has chosen to trust all

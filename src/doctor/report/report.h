@@ -16,6 +16,7 @@ enum report_check {
 	CHECK_AGREEMENT,
 	CHECK_LINKS,
 	CHECK_PORTS,
+	CHECK_NODES, /* a finding of the check of the ports: a node is down */
 	CHECK_PROGRESS,
 	CHECK_QUORUM,
 	CHECK_MOUNT,

@@ -46,7 +46,7 @@ enum step_kind {
 
 	STEP_REBUILD,       /* node */
 	STEP_REBUILD_THERE, /* on */
-	STEP_RECOVER,       /* node, nodes: those that stay members */
+	STEP_RECOVER, /* node, nodes: those that stay members; is_forced: despite a newer backup */
 	STEP_TAKE_OVER,
 	STEP_RESTORE,
 

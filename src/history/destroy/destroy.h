@@ -32,6 +32,7 @@ struct destruction {
 	const struct dialog *dialog;
 	/* Fail with -ENOENT if nothing is found, unless an earlier command has destroyed this key. */
 	bool must_exist;
+	size_t n_links; /* how many destroy_warn_of_links() has warned of */
 
 	/* The error of the first failed operation. No more operations are sent after a failure. */
 	int error;
@@ -73,7 +74,7 @@ int destroy_find(struct destruction *f); /* finds the files to destroy, and chan
 /* Returns whether the key names a directory, although is_recursive is not set. */
 bool destroy_needs_recursion(const struct destruction *f);
 /* Warn of each symbolic link at or below the key whose target may be elsewhere, and therefore keeps its values. */
-int destroy_warn_of_links(const struct destruction *f);
+int destroy_warn_of_links(struct destruction *f);
 bool destroy_has_found_nothing(const struct destruction *f);
 int destroy_execute(struct destruction *f);
 /* Wait at most `wait_ms` until every node has scrubbed its disk, and fill f->nodes. Does not wait for a node that has

@@ -18,7 +18,7 @@ bool destroy_needs_recursion(const struct destruction *f)
 
 /* Warn if the symbolic link `key` may lead out of the destroyed tree. The link is `depth` levels below the
  * top of that tree. */
-static int report_link(const struct destruction *f, const char *key, uint64_t ino, size_t depth)
+static int report_link(struct destruction *f, const char *key, uint64_t ino, size_t depth)
 {
 	char target[FS_PATH_BYTES_MAX + 1];
 	const int rc = cluster_read_link(f->cluster, ino, target);
@@ -26,16 +26,18 @@ static int report_link(const struct destruction *f, const char *key, uint64_t in
 
 	for (; depth > 1 && strncmp(rest, "../", 3) == 0; depth--)
 		rest += 3;
-	if (rc == 0 && (depth == 0 || target[0] == '/' || strstr(rest, "..") != NULL))
+	if (rc == 0 && (depth == 0 || target[0] == '/' || strstr(rest, "..") != NULL)) {
+		f->n_links++;
 		dialog_warn(
 		        f->dialog,
 		        "%s is a symbolic link to %s. The target keeps all its values and must be "
 		        "destroyed separately",
 		        key, target);
+	}
 	return rc == -ENOENT || rc == -ESTALE ? 0 : rc;
 }
 
-static int report_links_below(const struct destruction *f, const char *key, uint64_t dir)
+static int report_links_below(struct destruction *f, const char *key, uint64_t dir)
 {
 	struct buf path = {0};
 	struct tree_walk w = {.path = &path};
@@ -57,7 +59,7 @@ static int report_links_below(const struct destruction *f, const char *key, uint
 	return rc;
 }
 
-int destroy_warn_of_links(const struct destruction *f)
+int destroy_warn_of_links(struct destruction *f)
 {
 	struct fs_attr attr;
 	const int rc = cluster_resolve(f->cluster, f->key, strlen(f->key), &attr);

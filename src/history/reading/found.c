@@ -47,6 +47,8 @@ void history_found_set(struct history_found *found, const struct history_group *
 	        mem_dup(g->lines, g->n_lines * sizeof(*g->lines)),
 	        g->n_lines,
 	        .has_inner_changes = g->has_inner_changes};
+	(void)snprintf(found->program, sizeof(found->program), "%.*s", (int)s->program.len,
+	               s->program.len > 0 ? s->program.p : "");
 	(void)snprintf(found->user, sizeof(found->user), "%.*s", (int)s->user.len,
 	               s->user.len > 0 ? s->user.p : "");
 	for (struct history_line *line = found->lines; line < found->lines + found->n; line++) {

@@ -18,6 +18,7 @@ struct history_found {
 	struct history_line *lines;
 	size_t n; /* the number of lines; 0: nothing was found */
 	bool has_inner_changes;
+	char program[SOURCE_PROGRAM_BYTES];
 	char user[SOURCE_USER_BYTES]; /* the user's name; "": not known */
 	/* When the changes begin and end, and which commands made them. Both are set only if the history recorded the
 	 * job of the changes, as it does since release 0.3.0. */

@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 #include <unistd.h>
+#include <xxhash.h>
 #include "../../base/process/subprocess.h"
 #include "../../base/text.h"
 #include "../../cluster/dirs.h"
@@ -16,6 +17,8 @@
 
 /* git's hash of an empty file. patch(1) needs this hash to create or remove an empty file. */
 #define EMPTY_HASH "e69de29"
+/* A larger file counts as binary. Only the hashes of its pieces are kept in memory. */
+#define SHOWN_BYTES_MAX (64u << 20)
 
 struct version {
 	const struct fs_attr *attr;
@@ -33,6 +36,11 @@ struct version {
 static bool has_data(const struct version *v)
 {
 	return S_ISREG(v->attr->mode) || S_ISLNK(v->attr->mode);
+}
+
+static bool is_too_large(const struct version *v)
+{
+	return v->attr->size > SHOWN_BYTES_MAX;
 }
 
 /* ---- reading ---- */
@@ -59,8 +67,8 @@ static int read_data(struct cluster *cluster, struct version *v)
 
 	if (!has_data(v) || v->attr->size == 0)
 		return 0;
-	if (cluster_is_too_large_to_keep(cluster, v->attr->size)) {
-		v->lacks = cluster->keeps_large ? "not kept above 1.5 MiB" : "not kept above 1 MiB";
+	if (v->given != NULL && v->given->len < v->attr->size) {
+		v->lacks = "too large to show";
 		return 0;
 	}
 	if (v->given != NULL) {
@@ -75,10 +83,16 @@ static int read_data(struct cluster *cluster, struct version *v)
 		struct reader piece;
 
 		rc = cluster_ask_data(cluster, &op, &piece);
-		buf_put(&v->data, piece.p, reader_left(&piece));
+		if (is_too_large(v))
+			buf_put_u64(&v->data, XXH3_64bits(piece.p, reader_left(&piece)));
+		else
+			buf_put(&v->data, piece.p, reader_left(&piece));
 		op.range.offset += FS_READ_BYTES_MAX;
 	} while (rc == 0 && op.range.offset < v->attr->size);
-	return note_lack(v, rc);
+	if (rc != RFS_ENOTKEPT || !cluster_is_too_large_to_keep(cluster, v->attr->size))
+		return note_lack(v, rc);
+	v->lacks = cluster->keeps_large ? "not kept above 1.5 MiB" : "not kept above 1 MiB";
+	return 0;
 }
 
 static int add_xattr(void *xattrs, const char *name, const void *value, size_t len)
@@ -269,7 +283,7 @@ static int append_hunks(struct buf *out, const struct buf *old, const struct buf
 
 static bool is_binary(const struct version *v)
 {
-	return v->data.len > 0 && memchr(v->data.data, 0, v->data.len) != NULL;
+	return is_too_large(v) || (v->data.len > 0 && memchr(v->data.data, 0, v->data.len) != NULL);
 }
 
 static bool has_same_data(const struct version *a, const struct version *b)
@@ -396,7 +410,11 @@ static int read_versions(struct cluster *cluster, struct version *a, struct vers
 
 	if (x->ino == y->ino && x->version == y->version)
 		return 0;
-	if ((rc = read_data(cluster, a)) != 0 || (rc = read_data(cluster, b)) != 0)
+	if ((rc = read_data(cluster, a)) != 0)
+		return rc;
+	if (a->lacks != NULL && cluster_is_too_large_to_keep(cluster, y->size))
+		b->lacks = a->lacks;
+	else if ((rc = read_data(cluster, b)) != 0)
 		return rc;
 	/* If the history has not kept the contents, assume that they differ if the inode or the mtime differs. */
 	p->has_other_contents =

@@ -20,6 +20,8 @@ struct undo_options {
 	uint64_t lock_wait_ms; /* how long to wait for the locks of other programs */
 	/* The command id that the history records for the undo's own changes. */
 	uint32_t own_command;
+	/* Whether this host runs a process of the job with that name. If NULL, every program counts as running. */
+	bool (*is_running)(uint64_t job, const char *program);
 };
 
 /* Why an undo or revert has failed. Only the last two reasons can leave changed files behind. */
@@ -55,6 +57,10 @@ struct undo {
 	uint64_t cut_index;
 	/* If not 0, the log index of a change of the same command that a long pause separates from `part`. */
 	uint64_t other_part;
+	/* The same process has changed further keys before or after a pause. These changes lie in this period. */
+	struct history_span paused;
+	/* The undo may leave out changes that the user has asked for, so it needs confirmation even without steps. */
+	bool is_partial;
 	struct history_spans *spans;
 	struct history_found part; /* the changes to undo */
 	/* Only if `key` is set: all changes of the command, also those outside `key`. */

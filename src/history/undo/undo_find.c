@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 #include "../../base/check.h"
+#include "../../base/mem.h"
 #include "undo_priv.h"
 
 int undo_find_number(struct undo *u, uint64_t number)
@@ -124,8 +125,9 @@ void undo_find_neighbours(struct undo *u, struct failure *f)
 int undo_widen_to_job(struct undo *u)
 {
 	const uint64_t number = u->part.number;
+	SCOPED(text_list_free) struct text_list keys = {0};
 	struct history_choice job = {0};
-	struct history_span span;
+	struct history_span span, known = u->part.span;
 	int rc;
 
 	rfs_check(u->is_job && u->part.n > 0);
@@ -139,8 +141,14 @@ int undo_widen_to_job(struct undo *u)
 		        ": the history has no job for this change, because an older release of "
 		        "raftfs made it. Use 'raftctl revert DIR --before NUMBER'",
 		        number);
-	if ((rc = history_spans_find_job(u->spans, &u->part.stamp, &u->part.span, &job, &span)) ==
-	    0)
+	rc = undo_find_paused(u, "", &keys);
+	if (keys.n > 0)
+		known = (struct history_span){MIN(known.first, u->paused.first),
+		                              MAX(known.last, u->paused.last),
+		                              MIN(known.first_ns, u->paused.first_ns),
+		                              MAX(known.last_ns, u->paused.last_ns)};
+	if (rc == 0 &&
+	    (rc = history_spans_find_job(u->spans, &u->part.stamp, &known, &job, &span)) == 0)
 		rc = history_find_choice(u->cluster, &job, &span, "", &u->part, &u->failure);
 	else
 		rc = cluster_explain_history(u->cluster, "history", rc, false, &u->failure);

@@ -1,5 +1,6 @@
 /* For `raftctl undo` and `revert`: finds out how each old file from the history differs from the file as it is now. The
  * nodes compare the two files, so that hardly any contents cross the network. */
+#include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
@@ -86,7 +87,8 @@ static void ask_nodes(struct undo *u, struct tree_name *root,
  * may have set. The file then counts as unchanged. With --touch, it does not matter which program set the mtime. */
 static bool is_only_touched(struct undo *u, const struct question *q, const struct tree_file *now)
 {
-	return q->verdict.likeness == RESTORE_DIFFERS && q->verdict.err == 0 &&
+	return q->verdict.likeness == RESTORE_DIFFERS &&
+	       (q->verdict.err == 0 || q->verdict.err == -EFBIG) &&
 	       undo_is_only_touched(u, q->point, q->old_ino, &now->attr) &&
 	       (u->options.touches || undo_is_last_changed_by_raftctl(u, now));
 }
@@ -105,6 +107,8 @@ static void take_if_changed(struct undo *u, const struct question *q)
 {
 	undo_name(q->name)->is_changed =
 	        q->verdict.likeness != RESTORE_SAME && !is_only_touched(u, q, q->name->file) &&
+	        !(q->verdict.err == -EFBIG &&
+	          undo_is_identical(u, q->point, q->old_ino, &q->name->file->attr)) &&
 	        !(trees_is_dir(q->name) && q->old_ino == q->ino &&
 	          history_is_order(u->cluster, q->ino, q->point, PAST_NOW));
 }
@@ -153,15 +157,14 @@ static void ask_if_same(struct questions *all, struct tree_name *name)
 /* Whether to restore a file as a new inode instead of overwriting it in place. If the command being undone replaced the
  * inode, as a package upgrade does, the undo replaces it too: the file may be a running executable. A file with several
  * hard links is always overwritten, so that its names keep sharing one inode. */
-static bool must_replace(const struct undo *u, const struct tree_file *old)
+static bool must_replace(const struct tree_file *old)
 {
 	const struct fs_attr *then = &old->attr, *now = &old->counterpart->attr;
 
 	return then->ino != now->ino && S_ISREG(then->mode) && old->n_names == 1 &&
 	       now->nlink == 1 &&
 	       !key_table_has_path(fs_str_of(old->names->key), &(struct fs_str){0}) &&
-	       !cluster_is_too_large_to_keep(u->cluster, then->size) &&
-	       undo_file(old)->bytes >= then->size;
+	       (undo_file(old)->needs_staging || undo_file(old)->bytes >= then->size);
 }
 
 /* Whether the file `old` from the history has the same contents as the current file. The nodes report that two files
@@ -178,7 +181,7 @@ static bool has_same_contents(struct undo *u, const struct tree_file *old)
 
 	if (!S_ISREG(then->mode))
 		return true;
-	if (then->size != now->size)
+	if (then->size != now->size || undo_file(old)->needs_staging)
 		return false;
 	if (then->size == 0 || undo_file(old)->bytes < then->size)
 		return true;
@@ -197,10 +200,14 @@ static void take_likeness(struct undo *u, const struct question *q)
 
 	if (q->verdict.likeness == RESTORE_UNLIKE && !S_ISDIR(f->attr.mode))
 		trees_set_likeness(f, TREE_UNLIKE);
-	if (f->counterpart == NULL || q->verdict.likeness == RESTORE_SAME || q->verdict.err != 0 ||
+	if (f->counterpart != NULL && undo_file(f)->needs_staging &&
+	    undo_is_identical(u, q->point, q->old_ino, &f->counterpart->attr))
+		return;
+	if (f->counterpart == NULL || q->verdict.likeness == RESTORE_SAME ||
+	    (q->verdict.err != 0 && q->verdict.err != -EFBIG) ||
 	    (undo_name(f->counterpart->names)->is_changed && is_only_touched(u, q, f->counterpart)))
 		return;
-	f->replaces = must_replace(u, f);
+	f->replaces = must_replace(f);
 	trees_set_likeness(f, !f->replaces && has_same_contents(u, f) ? TREE_OTHER_ATTRIBUTES
 	                                                              : TREE_OTHER_CONTENTS);
 }
@@ -208,8 +215,11 @@ static void take_likeness(struct undo *u, const struct question *q)
 static void take_if_same(struct undo *u, const struct question *q)
 {
 	struct tree_file *f = q->name->file;
-	const int err = q->verdict.likeness != RESTORE_SAME ? q->verdict.err : 0;
+	const int err = q->verdict.likeness != RESTORE_SAME && q->verdict.err != -EFBIG
+	                        ? q->verdict.err
+	                        : 0;
 
+	undo_file(f)->needs_staging = q->verdict.err == -EFBIG;
 	undo_file(f)->bytes = q->verdict.bytes;
 	take_likeness(u, q);
 	if (err != 0 && err != RFS_ENOTKEPT && err != RFS_EDESTROYED)

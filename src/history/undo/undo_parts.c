@@ -89,6 +89,76 @@ static int search_around(struct part_search *s, uint64_t from, uint64_t to)
 	return MIN(rc, 0);
 }
 
+/* ---- a process that has paused ---- */
+
+struct pause_search {
+	struct undo *u;
+	struct text_list *keys;
+	char program[SOURCE_PROGRAM_BYTES];
+};
+
+static int take_paused(const struct past_change *c, void *search)
+{
+	const struct pause_search *s = search;
+	struct history_span *all = &s->u->paused;
+	char path[FS_PATH_BYTES_MAX + 1];
+	struct past_change named = *c;
+
+	(void)snprintf(path, sizeof(path), "%.*s", (int)c->path.len,
+	               c->path.len > 0 ? c->path.p : "");
+	named.path = fs_str_of(path);
+	if (c->stamp.job != s->u->part.stamp.job ||
+	    !source_is_same_process(c->stamp.command, s->u->part.stamp.command) ||
+	    fs_str_cmp(c->stamp.program, fs_str_of(s->program)) != 0 ||
+	    history_change_is_scratch(&named) || history_is_vanishing(&c->before, &c->after) ||
+	    history_found_line(&s->u->part, path) != NULL)
+		return 0;
+	text_list_add(s->keys, "%s", path);
+	/* The changes arrive from new to old. */
+	if (all->last == 0)
+		*all = (struct history_span){.last = c->stamp.index, .last_ns = c->stamp.date_ns};
+	all->first = history_change_first_index(c);
+	all->first_ns = c->stamp.date_ns;
+	return 0;
+}
+
+int undo_find_paused(struct undo *u, const char *key, struct text_list *keys)
+{
+	const struct past_stamp *own = &u->part.stamp;
+	const struct history_query q = {key, .to = PAST_NOW, .source.job = own->job,
+	                                .hides_reports = true};
+	struct pause_search s = {u, .keys = keys};
+
+	(void)snprintf(s.program, sizeof(s.program), "%s", u->part.program);
+	if (own->job == 0 || strcmp(s.program, "raftctl") == 0 || u->options.is_running == NULL ||
+	    u->options.is_running(own->job, s.program))
+		return 0;
+	return history_read_steps(u->cluster, &q, take_paused, &s);
+}
+
+static int warn_of_pauses(struct undo *u)
+{
+	SCOPED(text_list_free) struct text_list keys = {0};
+	SCOPED(buf_free) struct buf names = {0};
+	const int rc = undo_find_paused(u, u->key != NULL ? u->key : "", &keys);
+
+	if (rc != 0)
+		return cluster_explain_history(u->cluster, "history", rc, false, &u->failure);
+	if (keys.n == 0)
+		return 0;
+	for (size_t i = 0; i < MIN(keys.n, PLAN_LINES_MAX); i++)
+		buf_printf(&names, "%s%s", i > 0 ? ", " : "", keys.at[i]);
+	if (keys.n > PLAN_LINES_MAX)
+		buf_printf(&names, " and %zu more", keys.n - PLAN_LINES_MAX);
+	(void)progress_end(u->plan.user.progress);
+	plan_warn(&u->plan,
+	          "this process paused, and undo covers only one part of its changes. It also "
+	          "changed %s",
+	          (const char *)names.data);
+	u->is_partial = true;
+	return 0;
+}
+
 int undo_warn_of_other_parts(struct undo *u)
 {
 	const struct past_stamp *own = &u->part.stamp;
@@ -106,6 +176,8 @@ int undo_warn_of_other_parts(struct undo *u)
 	}
 	if (u->is_job || own->job == 0 || own->command == 0)
 		return 0;
+	if (warn_of_pauses(u) != 0)
+		return u->failure.code;
 	if ((rc = search_around(&s, 0, PAST_NOW)) != 0)
 		return cluster_explain_history(u->cluster, "history", rc, false, &u->failure);
 	u->other_part = s.index;
@@ -160,6 +232,7 @@ int undo_warn_of_moved_files(struct undo *u)
 	          "undo does not remove new files that another command has moved (%zu), such as "
 	          "the former %s",
 	          n, g->lines[example].path);
+	u->is_partial = true;
 	return 0;
 }
 

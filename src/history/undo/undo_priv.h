@@ -10,6 +10,9 @@ struct undo_file {
 	uint64_t point; /* the history point from which the file was read, or PAST_NOW */
 	/* How many bytes this file adds to a restore request, which may have at most RESTORE_BYTES_MAX bytes. */
 	uint32_t bytes;
+	/* The file is too large for a restore request. undo_stage_files() copies it into the file `staged_ino`. */
+	bool needs_staging;
+	uint64_t staged_ino;
 	/* Set to the file's path if the file was removed after the command that is being undone; otherwise NULL. The
 	 * undo then fails with a conflict instead of recreating the file. */
 	const char *lost_key;
@@ -81,6 +84,8 @@ void undo_skip(struct undo *u, const char *key, int why);
  * The history shows a command as several if the command waited for more than a minute, or if the leader's clock jumped.
  * The undo covers one of these parts, and the warning names a log index of another. */
 int undo_warn_of_other_parts(struct undo *u);
+/* Set u->paused. A program that still runs, such as a shell, is left out: its pauses separate its commands. */
+int undo_find_paused(struct undo *u, const char *key, struct text_list *keys);
 /* Warn if files that u->part has created now exist under other names. The present tree must be complete. */
 int undo_warn_of_moved_files(struct undo *u);
 
@@ -100,6 +105,8 @@ int undo_fail_changed(struct undo *u, const char *key);
  * the only difference is that `now` has a later mtime. */
 bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
                           const struct fs_attr *now);
+/* Like undo_is_only_touched(), but the mtime must be the same too. */
+bool undo_is_identical(struct undo *u, uint64_t point, uint64_t old_ino, const struct fs_attr *now);
 bool undo_is_last_changed_by_raftctl(struct undo *u, const struct tree_file *now);
 /* Whether the present regular file `now` has the same contents as the inode `old_ino` had at the history point `point`.
  * The two files must have the same size. */
@@ -110,6 +117,13 @@ bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,
  *
  * Only regular files get a new mtime. If the undo only moves a directory back, the files in it keep their mtime. */
 int undo_touch_files(struct undo *u);
+
+/* ---- undo_staging.c ---- */
+
+/* Copy the large files of the remaining steps from the history into staged files, unless that is done. */
+int undo_stage_files(struct undo *u);
+/* Free the staged files that no step has consumed. */
+void undo_unstage_files(struct undo *u);
 
 /* ---- undo_marks.c: an unfinished undo is recorded in the cluster, so that running it again can continue it ---- */
 

@@ -82,6 +82,7 @@ static int check_complete(struct undo *u)
 	        "the history is missing versions from the time of the %s being undone, so the undo "
 	        "may be incomplete",
 	        what);
+	u->is_partial = true;
 	return 0;
 }
 
@@ -378,6 +379,29 @@ static void add_partners(struct undo *u)
 	free(is_added);
 }
 
+/* Whether the user has asked to undo the changes in `dir` too: by naming a key, or because the command worked beside
+ * it. */
+static bool is_asked_for(const struct undo *u, const char *dir)
+{
+	for (const struct history_line *line = u->part.lines; line < u->part.lines + u->part.n;
+	     line++) {
+		const char *slash = strrchr(line->path, '/');
+		const size_t len =
+		        slash != NULL ? (size_t)(slash - line->path) : strlen(line->path);
+
+		if (key_path_is_within(fs_str_of(dir), (struct fs_str){line->path, (uint32_t)len}))
+			return true;
+	}
+	return u->key != NULL;
+}
+
+static void judge_off_dirs(struct undo *u, const struct text_list *dirs)
+{
+	for (size_t i = 0; i < dirs->n && !u->options.skips_missing; i++)
+		if (is_asked_for(u, dirs->at[i]))
+			u->is_partial = u->plan.must_ask = true;
+}
+
 int undo_read_changes(struct undo *u)
 {
 	int rc;
@@ -396,6 +420,8 @@ int undo_read_changes(struct undo *u)
 	list_off_dirs(u);
 	if ((rc = list_former_off_paths(u)) != 0)
 		return rc;
+	judge_off_dirs(u, &u->off_dirs);
+	judge_off_dirs(u, &u->former_off_paths);
 	add_lines(u, &u->part, false);
 	add_lines(u, &u->undos, true);
 	if (u->key != NULL)

@@ -83,7 +83,8 @@ static int make_snapshot(struct undo *u)
 		                 &(struct fs_op){FS_OP_PAST_NAME, .past.name = fs_str_of(name)},
 		                 NULL);
 	}
-	if (rc == -EACCES || rc == -EPERM || rc == -EUSERS) {
+	/* With has_snapshot, the user was not warned of the contents that only the snapshot would keep. */
+	if (!u->plan.has_snapshot && (rc == -EACCES || rc == -EPERM || rc == -EUSERS)) {
 		dialog_warn(u->plan.user.dialog,
 		            "not creating a snapshot before changing the files: %s",
 		            rc == -EUSERS ? "there are too many snapshots"
@@ -127,6 +128,10 @@ static void put_step(struct buf *b, const struct tree_step *step)
 	} else if (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE) {
 		t.point = undo_file(step->wanted)->point;
 		t.old_ino = step->wanted->attr.ino;
+		t.staged_ino = undo_file(step->wanted)->staged_ino;
+		/* While the undo is planned, allow for the longest encoding. */
+		if (t.staged_ino == 0 && undo_file(step->wanted)->needs_staging)
+			t.staged_ino = UINT64_MAX;
 	}
 	restore_step_put(b, &t);
 }
@@ -208,13 +213,15 @@ static int explain_failure(struct undo *u, const struct tree_step *step, int cod
 /* Call this when `step` has failed with `code`. A step may restore a file as a hard link to an existing inode that is
  * not among the files being restored. Such a link fails, for example, if the inode has changed or is under another
  * quota. In that case, this function changes the step to create a copy instead, and returns true. */
-static bool falls_back_to_copy(struct tree_step *step, int code)
+static bool falls_back_to_copy(const struct undo *u, struct tree_step *step, int code)
 {
 	if (step->kind != RESTORE_LINK || step->from != NULL ||
 	    (code != -EXDEV && code != -EACCES && code != -EMLINK && code != RFS_EPRECONDITION))
 		return false;
 	step->kind = RESTORE_CREATE;
 	step->is_link = false;
+	undo_file(step->wanted)->needs_staging =
+	        cluster_is_too_large_to_keep(u->cluster, step->wanted->attr.size);
 	return true;
 }
 
@@ -258,7 +265,8 @@ static int send_part(struct undo *u, struct buf *b)
 	cluster_unstage(u->cluster, ino);
 	failed = steps + (result.value - 1 < n ? result.value - 1 : 0);
 	if (rc != 0)
-		return falls_back_to_copy(failed, rc) ? 0 : explain_failure(u, failed, rc);
+		return falls_back_to_copy(u, failed, rc) ? undo_stage_files(u)
+		                                         : explain_failure(u, failed, rc);
 	for (size_t i = 0; i < n; i++)
 		undo_file(steps[i].name->file)->version = result.index;
 	u->n_done += n;
@@ -273,9 +281,13 @@ int undo_send(struct undo *u)
 	 * interrupts raftctl while raftctl waits for the reply, the outcome is unknown. */
 	const bool marks = u->limits != &direct && u->number != 0;
 	struct buf b = {0};
-	int rc = 0;
+	int rc;
 
 	rfs_check(u->failure.code == 0 && u->limits != NULL);
+	if ((rc = undo_stage_files(u)) != 0) {
+		undo_unstage_files(u);
+		return rc;
+	}
 	if (marks)
 		undo_mark_unfinished(u);
 	progress_begin(u->plan.user.progress, u->plan.user.command, u->trees.n_steps, false);
@@ -287,6 +299,7 @@ int undo_send(struct undo *u)
 	}
 	(void)progress_end(u->plan.user.progress);
 	buf_free(&b);
+	undo_unstage_files(u);
 	if (rc == 0 && u->number != 0 && (marks || u->history.n_names > 0))
 		undo_unmark_unfinished(u, false);
 	else if (marks && u->n_done == 0 && !cluster_is_unanswered(rc) &&

@@ -61,8 +61,8 @@ bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,
 	return true;
 }
 
-bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
-                          const struct fs_attr *now)
+static bool is_same_file(struct undo *u, uint64_t point, uint64_t old_ino,
+                         const struct fs_attr *now, bool is_touched)
 {
 	const struct file_pair pair = {u->cluster, point, old_ino, now->ino};
 	struct fs_result old;
@@ -71,9 +71,22 @@ bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
 	    cluster_ask(u->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = old_ino, .at = point},
 	                &old) != 0 ||
 	    old.attr.mode != now->mode || old.attr.uid != now->uid || old.attr.gid != now->gid ||
-	    old.attr.size != now->size || old.attr.mtime_ns >= now->mtime_ns)
+	    old.attr.size != now->size)
+		return false;
+	if (is_touched ? old.attr.mtime_ns >= now->mtime_ns : old.attr.mtime_ns != now->mtime_ns)
 		return false;
 	return undo_has_same_contents(u, point, old_ino, now) && has_same_xattrs(&pair);
+}
+
+bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
+                          const struct fs_attr *now)
+{
+	return is_same_file(u, point, old_ino, now, true);
+}
+
+bool undo_is_identical(struct undo *u, uint64_t point, uint64_t old_ino, const struct fs_attr *now)
+{
+	return is_same_file(u, point, old_ino, now, false);
 }
 
 static int is_change_of_raftctl(const struct past_change *c, void *version)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../../backup/backup_order.h"
 #include "../../backup/backup_source.h"
+#include "../../backup/backup_volume.h"
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../datadir/lock.h"
@@ -41,7 +42,8 @@ static int lock_dir(struct job *j, struct rfs_err *err)
 {
 	char path[PATH_MAX];
 
-	if (host_backups_load(j->host, &j->plan, err) != 0)
+	if (host_backups_load(j->host, &j->plan, err) != 0 ||
+	    backup_volume_check(&j->plan, err) != 0)
 		return err->code;
 	/* Only the default directory is created if it is missing. A directory that the user has chosen may be missing
 	 * because its disk is not mounted. */

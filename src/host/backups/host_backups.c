@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../backup/backup_volume.h"
 #include "../../backup/kept_backups.h"
 #include "../../base/clock.h"
 #include "../../base/shell_line.h"
@@ -46,7 +47,9 @@ static int parse_dir(const struct host *h, const char *given, struct backup_plan
 	                      !host_is_inside(dir, host_backups_default_dir(h, path))))
 		return rfs_err_set(err, RFS_ECONFIG, "--backup-dir %s must be outside of %s and %s",
 		                   dir, mount != NULL ? mount : h->mount, h->data_dir);
-	return host_backups_set_dir(plan, dir, err);
+	plan->volume[0] = '\0';
+	return host_backups_set_dir(plan, dir, err) != 0 ? err->code
+	                                                 : backup_volume_check(plan, err);
 }
 
 static int apply_choices(const struct host *h, const struct backup_choices *c,
@@ -209,15 +212,19 @@ static int note_former_places(const struct host *h, const struct backup_plan *pl
  * old settings. A failure to enable the timer does not stay hidden: the node already reports that backups are on, so
  * `raftctl status` will show them as overdue. */
 static int apply_plan(const struct host *h, const struct backup_choices *c,
-                      const struct backup_plan *plan, struct rfs_err *err)
+                      struct backup_plan *plan, struct rfs_err *err)
 {
 	struct wire_backup_report report;
+	char usual[PATH_MAX];
 
 	host_backups_read_report(h, &report);
 	report.enabled_s = plan->enabled_s;
 	host_target_update_report(&report.copy, plan);
-	if ((c->dir != NULL && host_backups_prepare_dir(h, plan->dir, err) != 0) ||
-	    note_former_places(h, plan, report.good_s != 0, err) != 0 ||
+	if (c->dir != NULL && host_backups_prepare_dir(h, plan->dir, err) != 0)
+		return err->code;
+	if (plan->volume[0] == '\0' && strcmp(plan->dir, host_backups_default_dir(h, usual)) != 0)
+		backup_volume_note(plan);
+	if (note_former_places(h, plan, report.good_s != 0, err) != 0 ||
 	    host_backups_save(h, plan, err) != 0 ||
 	    host_backups_write_report(h, &report, NULL, err) != 0 ||
 	    switch_timer(h, plan->enabled_s != 0, err) != 0)

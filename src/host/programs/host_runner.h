@@ -32,6 +32,8 @@ int host_systemctl(const char *verb, const char *unit, const char *option, struc
 /* Ask systemd for a property of a unit, such as "SubState". */
 int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],
                            struct rfs_err *err);
+/* Write the name of a failed unit that matches `pattern` to `unit`, or "" if there is none. */
+void host_find_failed_unit(const char *pattern, char unit[HOST_PROPERTY_BYTES]);
 /* Get the mount options that the mount's systemd unit would pass to raftfs if it started now. */
 int host_get_service_options(const char *path, char options[HOST_ALL_OPTIONS_BYTES],
                              struct rfs_err *err);

@@ -52,6 +52,18 @@ int host_get_unit_property(const char *unit, const char *name, char value[HOST_P
 	return rc;
 }
 
+void host_find_failed_unit(const char *pattern, char unit[HOST_PROPERTY_BYTES])
+{
+	char output[OUTPUT_BYTES] = "";
+	const char *name;
+
+	(void)read_systemctl("list-units", pattern, "--failed", output, NULL);
+	/* Each row begins with a mark, and then has the name. */
+	name = memmem(output, strlen(output), pattern, strcspn(pattern, "*"));
+	(void)snprintf(unit, HOST_PROPERTY_BYTES, "%.*s",
+	               name != NULL ? (int)strcspn(name, " \n") : 0, name != NULL ? name : "");
+}
+
 bool host_name_unit(const struct host *h, enum host_program program, char unit[HOST_UNIT_BYTES])
 {
 	if (program == HOST_MOUNT)

@@ -26,6 +26,7 @@ struct search {
 	struct roster roster;
 	struct old_data *found;
 	bool may_be_newest; /* see old_data_print() */
+	bool skips_backups;
 };
 
 static void scan_dir(struct search *s, const char *dir,
@@ -172,10 +173,11 @@ static int probe_host(const void *search, void *found)
 	(void)host_files_read_roster(host_data_path(h, HOST_TLS_DIR, path), &s.roster, &ignored);
 	if (s.used_dir == NULL)
 		scan_dir(&s, h->data_dir, note_renamed);
-	find_backups(&s, h->data_dir, host_data_path(h, BACKUP_FOREGROUND_DIR, path));
+	if (!s.skips_backups)
+		find_backups(&s, h->data_dir, host_data_path(h, BACKUP_FOREGROUND_DIR, path));
 	/* Also search the backup directories of a host that runs under systemd. Skip them if this host uses
 	 * --foreground and /etc has a host.json, because they then belong to a second host on this machine. */
-	if (!h->foreground || !datadir_has(HOST_ETC_DIR, HOST_RECORD_FILE))
+	if (!s.skips_backups && (!h->foreground || !datadir_has(HOST_ETC_DIR, HOST_RECORD_FILE)))
 		find_backups(&s, HOST_ETC_DIR, BACKUP_DEFAULT_DIR);
 	roster_free(&s.roster);
 	return 0;
@@ -184,8 +186,8 @@ static int probe_host(const void *search, void *found)
 void old_data_find(struct old_data *old, const struct host *h, uint64_t timeout_ms)
 {
 	old->n = 0;
-	old->code =
-	        probe_run(&(struct search){.host = h}, old, sizeof(*old), timeout_ms, probe_host);
+	old->code = probe_run(&(struct search){.host = h, .skips_backups = host_has_data(h)}, old,
+	                      sizeof(*old), timeout_ms, probe_host);
 }
 
 static void add_backup_pattern(const struct old_item *item, bool without_majority,

@@ -28,8 +28,8 @@ struct old_data {
 	int code; /* the error that ended the search early, or 0 */
 };
 
-/* Search this host for old data. The search has a timeout, because a backup directory may be on a network file system
- * that hangs. */
+/* Search this host for old data. On a host with a node, backups do not count. The search has a timeout, because a
+ * backup directory may be on a network file system that hangs. */
 void old_data_find(struct old_data *old, const struct host *h, uint64_t timeout_ms);
 /* Append a sentence about the item to `text`. */
 void old_data_describe(const struct old_item *item, struct buf *text);

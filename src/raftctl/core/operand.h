@@ -8,7 +8,8 @@
 enum operand_kind {
 	OPERAND_OTHER,
 	OPERAND_KEY,
-	OPERAND_FILE, /* a local file or directory */
+	OPERAND_VALUE, /* the only kind that may be empty */
+	OPERAND_FILE,  /* a local file or directory */
 	OPERAND_NODE,
 	OPERAND_ENDPOINT,
 	OPERAND_CERT,

@@ -308,6 +308,22 @@ static int check_count(const struct parse *p)
 	                   c->operands[0] != '\0' ? " " : "", c->operands);
 }
 
+/* An empty argument normally comes from a variable that is not set. It must not mean the top directory, or a default. */
+static int check_empty_arguments(const struct parse *p)
+{
+	const struct ctl_command *c = p->a->command;
+
+	for (size_t i = 0; i < p->a->n_operands; i++) {
+		const enum operand_kind kind = i < OPERAND_KINDS_MAX ? c->kinds[i] : OPERAND_OTHER;
+
+		if (p->a->operands[i][0] == '\0' && kind != OPERAND_VALUE)
+			return rfs_err_set(
+			        p->err, -EINVAL, "%s: argument %zu is empty%s", c->name, i + 1,
+			        kind == OPERAND_KEY ? ". For the top directory, use /" : "");
+	}
+	return 0;
+}
+
 /* `raftctl help COMMAND` means `raftctl COMMAND --help`. */
 static int find_topic(struct ctl_args *a, struct rfs_err *err)
 {
@@ -341,5 +357,7 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 		rc = find_topic(a, err);
 	else if (p.implied && (rc != 0 || a->help))
 		a->command = NULL;
-	return rc != 0 || a->help || a->version ? rc : check_count(&p);
+	if (rc != 0 || a->help || a->version || (rc = check_count(&p)) != 0)
+		return rc;
+	return check_empty_arguments(&p);
 }

@@ -7,6 +7,7 @@
 #include "confirm.h"
 #include "json_text.h"
 #include "mistakes.h"
+#include "pager.h"
 #include "suggest.h"
 #include "terminal.h"
 
@@ -125,6 +126,7 @@ int ctl_run(struct ctl *ctl)
 
 	if (status == CTL_DONE)
 		status = run_command(ctl);
+	pager_end(ctl);
 	if (ctl_json_take_failure())
 		status = ctl_error(ctl, status != CTL_DONE ? (enum ctl_exit)status : CTL_NO,
 		                   "the command ran, but its result cannot be printed as JSON, "

@@ -21,12 +21,13 @@ static const char export_details[] =
         "\n"
         "Any client of the cluster can create a set-user-ID file that belongs to root. So\n"
         "set-user-ID and set-group-ID bits, file capabilities and devices are copied only with\n"
-        "--privileges.\n"
+        "--privileges. If there are any, the command copies the rest and fails, unless you add\n"
+        "--no-privileges.\n"
         "\n"
-        "Clients are not interrupted, so the copy is not a consistent snapshot: a file that is\n"
-        "renamed during the export may be missing or appear twice. For a consistent copy, use\n"
-        "--at with a snapshot, or 'raftctl backup'. With --at, the command names the keys that\n"
-        "the history has not kept, copies the rest, and fails.\n"
+        "The copy shows one moment, although other clients keep writing. If a file changes and\n"
+        "the history does not keep its earlier state, the command fails. Then export a snapshot\n"
+        "with --at. With --at, the command names the keys that the history has not kept, copies\n"
+        "the rest, and fails.\n"
         "\n"
         "If you may read only a part of KEY, the command copies that part, lists the unreadable\n"
         "directories, and exits with 4.\n"
@@ -55,6 +56,7 @@ static const char import_details[] =
 static const struct ctl_option export_options[] = {
         OPTION_FLAG(OPT_PRIVILEGES,
                     "also copy set-user-ID/set-group-ID bits, capabilities and devices"),
+        OPTION_FLAG(OPT_NO_PRIVILEGES, "leave these out, and do not fail because of them"),
         CTL_OPTION_AT,
         {0},
 };

@@ -8,6 +8,7 @@ static const struct ctl_option options[] = {
         BACKUP_INPUT_OPTIONS,
         OPTION_FLAG(OPT_PRIVILEGES,
                     "also copy set-user-ID/set-group-ID bits, capabilities and devices"),
+        OPTION_FLAG(OPT_NO_PRIVILEGES, "leave these out, and do not fail because of them"),
         {0},
 };
 

@@ -5,8 +5,12 @@
 
 static const struct ctl_option options[] = {
         OPTION_TEXT(OPT_KEEP, "ID,...", "other surviving nodes that stay voters or standbys"),
-        OPTION_FLAG(OPT_YES_I_MAY_LOSE_DATA, "make the change; otherwise only show what would change"),
-        OPTION_FLAG(OPT_EVEN_IF_A_MAJORITY_RUNS, "lock out the other nodes and their mounts, even if they still work"),
+        OPTION_FLAG(OPT_YES_I_MAY_LOSE_DATA,
+                    "make the change; otherwise only show what would change"),
+        OPTION_FLAG(OPT_EVEN_IF_A_MAJORITY_RUNS,
+                    "lock out the other nodes and their mounts, even if they still work"),
+        OPTION_FLAG(OPT_IGNORE_NEWER_BACKUP,
+                    "recover although a backup on this host is newer; merge it afterwards"),
         {0},
 };
 
@@ -49,9 +53,9 @@ static const char details[] =
         "docs/guide/recovery.md explains each step. If the members never changed, the command also\n"
         "needs the cluster file (--cluster FILE).\n"
         "\n"
-        "Exit codes: 0 done; 1 not done (not confirmed, a majority is running, damaged, no\n"
-        "space); 2 wrong usage; 4 a node runs on this directory, or it belongs to another\n"
-        "cluster.\n";
+        "Exit codes: 0 done; 1 not done (not confirmed, a majority is running, a newer backup,\n"
+        "damaged, no space); 2 wrong usage; 4 a node runs on this directory, or it belongs to\n"
+        "another cluster.\n";
 
 const struct ctl_command cmd_recover = {
         .name = "recover",

@@ -40,7 +40,7 @@ static int take_options(struct ctl *ctl, struct deploy *d)
 		        ctl, "--max-remove must be a number of files, or a percentage such as 20%",
 		        max_remove);
 	d->owner = modes.more;
-	d->allows_empty_tar = ctl_is_decided(ctl);
+	d->allows_empty = ctl_has_option(ctl, OPT_ALLOW_EMPTY);
 	(void)deploying_take_patterns(ctl, d);
 	return ctl_report(ctl, &d->x->failure);
 }
@@ -86,11 +86,10 @@ int run_deploy(struct ctl *ctl)
 	char key[FS_PATH_BYTES_MAX + 1];
 	int status;
 
-	if (ctl->args.operands[1][0] == '\0')
-		return ctl_usage_error(ctl, "KEY is empty. For the top directory, use /", NULL);
 	status = ctl_take_folder(ctl, 1, key);
-	if (status == CTL_DONE && key[0] != '\0')
-		status = ctl_check_new_key(ctl, key);
+	if (status == CTL_DONE)
+		status =
+		        key[0] != '\0' ? ctl_check_new_key(ctl, key) : ctl_check_replacing_top(ctl);
 	if (status != CTL_DONE)
 		return status;
 	status = deploy_begin(&g.d, &x, key) == 0 ? run_stages(&g) : deploying_report_failure(&g);

@@ -51,6 +51,10 @@ int export_files(struct ctl *ctl, const char *path, const char *key, const char 
 		        "export: the copy is incomplete: the history does not have the %" PRIu64
 		        " keys listed above",
 		        x.unkept);
+	if (x.unprivileged + x.devices > 0 && !ctl_has_option(ctl, OPT_NO_PRIVILEGES))
+		return ctl_error(ctl, CTL_NO,
+		                 "%s: the copy is incomplete. To accept that, add --no-privileges",
+		                 command);
 	return CTL_DONE;
 }
 

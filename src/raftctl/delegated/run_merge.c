@@ -1,5 +1,7 @@
 /* Runs 'raftctl merge', which copies into the cluster the changes that only a backup has (merge/merge.h). */
+#include <stdlib.h>
 #include "../../cluster/admin.h"
+#include "../../cluster/conflicts.h"
 #include "../../host/state/before_restore.h"
 #include "../../store/scrub.h"
 #include "../../store/store.h"
@@ -97,11 +99,20 @@ static void mark_backup(struct ctl *ctl, const struct merge_run *r)
 		         backup, rfs_strerror(rc));
 }
 
+static int note_conflicts(struct ctl *ctl, const struct merge_run *r)
+{
+	struct conflict_note note = {r->merge.conflicts.n, .common = r->input.common};
+
+	if (realpath(ctl->args.operands[0], note.backup) == NULL)
+		(void)snprintf(note.backup, sizeof(note.backup), "%s", ctl->args.operands[0]);
+	return conflicts_write(ctl->cluster, r->input.epoch, &note);
+}
+
 static int merge_backup(struct ctl *ctl, struct merge_run *r, struct store *backup)
 {
 	const struct store_roster roster = store_get_roster(backup);
 	struct rfs_err err = {0};
-	int status;
+	int status, rc;
 
 	r->input.store = backup;
 	r->input.epoch = store_epoch(backup);
@@ -118,8 +129,15 @@ static int merge_backup(struct ctl *ctl, struct merge_run *r, struct store *back
 	if (merge_execute(r) != 0)
 		return report_failures(ctl, r);
 	offer_undo(ctl, r);
+	if ((rc = note_conflicts(ctl, r)) != 0 && r->merge.conflicts.n > 0)
+		ctl_warn(ctl, "'raftctl doctor' will not report the conflicts: %s",
+		         rfs_strerror(rc));
 	merge_finish(r, store_applied(backup));
 	mark_backup(ctl, r);
+	if (r->lacks_roster)
+		return ctl_error(ctl, CTL_NO,
+		                 "the files were merged, but not the revoked certificates. Run the "
+		                 "command again with an admin certificate");
 	return r->merge.open_dirs.n > 0 ? report_open_dirs(ctl, r) : report_conflicts(ctl, r);
 }
 

@@ -5,10 +5,13 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "../../backup/backup_order.h"
+#include "../../backup/own_backups.h"
 #include "../../datadir/fence_facts.h"
 #include "../../datadir/recover.h"
 #include "../../host/state/host_layout.h"
 #include "../../sites/sites.h"
+#include "../core/offer.h"
 #include "../core/output.h"
 #include "../core/signs.h"
 
@@ -201,6 +204,30 @@ static int choose_voters(const struct ctl *ctl, struct survivor *s, struct rfs_e
 	return survivor_find_addresses(s, err);
 }
 
+static void read_index(const char *dir, struct backup_name *name)
+{
+	backup_order_read_index(dir, name, -1);
+}
+
+/* A host makes its backups from the majority, so they can be newer than the host's own node. */
+static int check_backups(struct ctl *ctl, const struct survivor_plan *plan, const char *file)
+{
+	struct newest_backup backup;
+
+	own_backups_find_newest(file, read_index, &backup);
+	if (backup.index <= plan->last.index || ctl_has_option(ctl, OPT_IGNORE_NEWER_BACKUP))
+		return CTL_DONE;
+	return ctl_offer(
+	        ctl, CTL_NO,
+	        SHELL_LINE("raftctl", "merge", shell_path(backup.path).text, "--after",
+	                   shell_number(plan->applied).text)
+	                .text,
+	        "nothing was changed, because this host has a backup of log entry %" PRIu64
+	        ", and the node ends at entry %" PRIu64
+	        ". Recover with --ignore-newer-backup, start the node, and then merge the backup",
+	        backup.index, plan->last.index);
+}
+
 static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, const char *file,
                         json_t *others)
 {
@@ -217,6 +244,8 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, co
 		print_plan(dir, &plan);
 	else if (!sure)
 		print_result_json(dir, &plan, others, false);
+	if (check_backups(ctl, &plan, file) != CTL_DONE)
+		return CTL_NO;
 	if (!sure)
 		return ctl_error(ctl, CTL_NO,
 		                 "nothing was changed. To make this change, add --" RECOVER_YES);

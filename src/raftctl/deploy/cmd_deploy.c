@@ -3,6 +3,7 @@
 #include "../sync/rollout.h"
 
 static const struct ctl_option options[] = {
+        OPTION_FLAG(OPT_ALLOW_EMPTY, "accept a source without files, and so empty KEY"),
         OPTION_FLAG(OPT_DRY_RUN, "only show the differences, as 'raftctl diff' does"),
         OPTION_TEXT(OPT_EXCLUDE, "PATTERN", "neither copy nor remove these names; can be repeated"),
         OPTION_PATH(OPT_EXCLUDE_FROM, "FILE",
@@ -34,15 +35,16 @@ static const char details[] =
         "PATTERN that matches nothing, but is a file's local path or key, excludes that file. The\n"
         "name .git and files with an owning session or a time to live are always excluded.\n"
         "deploy needs confirmation if it warns of a risk, for example before it removes most of\n"
-        "the files, a locked file, or contents that the history will not keep.\n"
+        "the files, a locked file, or contents that the history will not keep. A source without\n"
+        "files needs --allow-empty, and the KEY / needs --force.\n"
         "\n"
         "The file of --exclude-from has one pattern per line, in UTF-8. Empty lines, and lines\n"
         "that begin with # or ;, are ignored. The ! and ** of .gitignore cause an error.\n"
         "\n"
         "--wait prints the results of the hosts that run 'raftctl sync', and needs read access to\n"
         ".raftfs-sync/KEY. If no such host is running, nothing is deployed. Hosts that are down\n"
-        "are ignored. After Ctrl-C, SIGTERM, SIGHUP or --wait-timeout, the rollout continues, and\n"
-        "nothing is undone.\n"
+        "are ignored, but not those whose node or mount still runs. After Ctrl-C, SIGTERM, SIGHUP\n"
+        "or --wait-timeout, the rollout continues, and nothing is undone.\n"
         "\n"
         "A deployment is limited to 25,000 changes and 512 MiB. With --json: an object with\n"
         "differs, done, changed, created, removed, index, and the lists changes, lost, locked,\n"

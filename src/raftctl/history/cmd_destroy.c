@@ -304,6 +304,10 @@ static int destroy_values(struct destroy_command *d)
 		                 d->shown);
 	if ((rc = destroy_warn_of_links(&d->f)) != 0)
 		return ctl_past_failed(ctl, d->key, rc, false);
+	if (d->f.n_links > 0 && ctl_has_option(ctl, OPT_YES) && !ctl_has_option(ctl, OPT_FORCE))
+		return ctl_error(ctl, CTL_NO,
+		                 "nothing was destroyed. To destroy the links without their "
+		                 "targets, add --force");
 	if (!is_confirmed(d))
 		return ctl_error(ctl, CTL_NO, "nothing was destroyed");
 	/* Without --yes, a person has just agreed to go on although nothing was found. */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include "../../model/shown.h"
 #include "../core/failed.h"
+#include "../core/pager.h"
 #include "../core/layout.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
@@ -76,7 +77,7 @@ static int print_text(const struct diff *d, const struct history_line *line,
 		return print_name(d, line, p);
 	if (d->terminal.is_for_person)
 		return ctl_print_patch(d->ctl, &d->terminal, &p->text);
-	return ctl_print_lines(d->ctl, &p->text, isatty(STDOUT_FILENO));
+	return ctl_print_lines(d->ctl, &p->text, isatty(STDOUT_FILENO) || pager_is_running());
 }
 
 /* Warn if patch(1) cannot apply the change in `line`. `obstacle` is what patch(1) cannot do, such as "change the
@@ -192,8 +193,10 @@ static int diff_run(struct ctl *ctl)
 	if (status != CTL_DONE || (status = ctl_warn_of_off_dirs(ctl, d.key)) != CTL_DONE)
 		return status;
 	rc = history_list_differences(&d.compared);
-	if (rc == 0)
+	if (rc == 0) {
+		pager_begin(ctl);
 		rc = print_differences(&d);
+	}
 	d.incomplete += d.compared.incomplete + d.compared.listing.unkept;
 	history_listing_free(&d.compared.listing);
 	if (d.err.code != 0)

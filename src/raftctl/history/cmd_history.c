@@ -136,8 +136,11 @@ static void put_status(struct buf *cells, const struct past_status *st)
 	           st->n_points, st->is_dropping ? "; dropped points are still being deleted" : "");
 	put_duration(cells, st->keep_s);
 	buf_printf(cells, ", %s", shown_size(st->bytes_max).text);
-	buf_printf(cells, "\nsnapshots\t%" PRIu64 "\nsampling\t%s\n", st->n_names,
-	           describe_sampling(st));
+	buf_printf(cells, "\nsnapshots\t%" PRIu64, st->n_names);
+	if (st->large_bytes > 0)
+		buf_printf(cells, ", with another %s for large files",
+		           shown_size(st->large_bytes).text);
+	buf_printf(cells, "\nsampling\t%s\n", describe_sampling(st));
 	if (st->lost_ns != 0) {
 		const struct history_loss loss = history_loss_of(st);
 

@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/units.h"
 #include "../core/failed.h"
+#include "../core/pager.h"
 #include "../core/layout.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
@@ -273,6 +274,7 @@ static int log_run(struct ctl *ctl)
 	if ((status = ctl_need_history(ctl, &st)) != CTL_DONE ||
 	    (status = ctl_warn_of_off_dirs(ctl, key)) != CTL_DONE)
 		return status;
+	pager_begin(ctl);
 	if ((rc = history_log_read(&log)) == 0)
 		rc = print_omitted(&l);
 	buf_free(&l.omitted_line);
@@ -287,7 +289,7 @@ static int log_run(struct ctl *ctl)
 	if (ctl->args.json)
 		(void)puts(l.lines > 0 ? "\n]" : "[]");
 	else if (!log.is_cut && log.from == 0 && (log.since_ns != 0 || l.lines == 0) &&
-	         isatty(STDERR_FILENO))
+	         (isatty(STDERR_FILENO) || pager_is_running()))
 		ctl_warn(ctl, "the history goes back to %s", shown_local_date(st.oldest_ns).text);
 	return CTL_DONE;
 }
@@ -309,7 +311,6 @@ static const char details[] =
         "  raftctl log app/\n"
         "  raftctl log app/db.conf -p -n 1\n"
         "  raftctl log --since 2h --by web1\n"
-        "  raftctl log -p --color | less -R\n"
         "\n"
         "Lists the commands that changed KEY or a key below it, newest first: number, local\n"
         "time, host and user, program, action, and key. The action is created, changed, removed,\n"
@@ -317,7 +318,7 @@ static const char details[] =
         "or 'rm *', has the same number for all its keys; 'raftctl undo' accepts that number. A\n"
         "command that changed more than 3 names is summarized. A program that overwrites files\n"
         "so often that some versions are not kept is marked as busy, and gets one line per\n"
-        "minute.\n"
+        "minute. On a terminal, the output goes to $PAGER, or to less.\n"
         "\n"
         "With --json: an array with an object for each name: index, time, author, uid, user,\n"
         "program, job, action, key, old_key, type, sampled, and the points from and to; with -p\n"

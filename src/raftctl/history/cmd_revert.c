@@ -1,6 +1,5 @@
 /* The command 'raftctl revert': restores a directory as it was at a point in the history. */
 #include <inttypes.h>
-#include "../../cluster/local/mount_path.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../keys/calls/point.h"
@@ -66,25 +65,6 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 	return status;
 }
 
-/* Without DIR, the whole tree is reverted. Ask first if the current directory is a subdirectory of a mount, because the
- * user probably meant only that directory. */
-static int confirm_whole_tree(struct ctl *ctl)
-{
-	struct rfs_err ignored = {0};
-	struct mount_path here;
-	int status = CTL_DONE;
-
-	if (ctl->args.n_operands > 0 || ctl_has_option(ctl, OPT_DRY_RUN) ||
-	    ctl_has_option(ctl, OPT_FORCE))
-		return CTL_DONE;
-	if (mount_path_begin(&here, ctl->cluster, ".") && mount_path_finish(&here, &ignored) == 0 &&
-	    here.key[0] != '\0')
-		status = ctl_confirm(ctl, "this reverts the whole tree. To revert only "
-		                          "the current directory, run: raftctl revert .");
-	mount_path_end(&here);
-	return status;
-}
-
 static int revert_run(struct ctl *ctl)
 {
 	const char *to = ctl_args_option(&ctl->args, OPT_TO),
@@ -98,8 +78,8 @@ static int revert_run(struct ctl *ctl)
 		return ctl_usage_error(ctl, "revert needs --to POINT or --before INDEX", NULL);
 	if (to != NULL && before != NULL)
 		return ctl_usage_error(ctl, "--to and --before cannot be combined", NULL);
-	if ((status = confirm_whole_tree(ctl)) != CTL_DONE ||
-	    (status = ctl_take_folder(ctl, 0, key)) != CTL_DONE ||
+	if ((status = ctl_take_folder(ctl, 0, key)) != CTL_DONE ||
+	    (key[0] == '\0' && (status = ctl_check_replacing_top(ctl)) != CTL_DONE) ||
 	    (status = to != NULL ? ctl_find_point(ctl, OPT_TO, to, &point)
 	                         : find_point_before(ctl, key, before, &point)) != CTL_DONE)
 		return status;
@@ -110,7 +90,8 @@ static int revert_run(struct ctl *ctl)
 		r.again = ctl_on_same_cluster(ctl,
 		                              SHELL_LINE("raftctl", "revert", shell_key(key).text,
 		                                         "--to", shell_number(r.point).text,
-		                                         r.u.options.touches ? "--touch" : NULL));
+		                                         r.u.options.touches ? "--touch" : NULL,
+		                                         key[0] == '\0' ? "--force" : NULL));
 		status = restoring_run(&r);
 	} else {
 		status = restoring_report(&r);
@@ -133,10 +114,10 @@ static const char details[] =
         "  raftctl revert app --before 1195\n"
         "\n"
         "Restores DIR, or a single file, to its state at POINT: names, contents, modes, owners,\n"
-        "mtimes, extended attributes and links. Newer files are removed. Without DIR, the whole\n"
-        "tree is reverted. Files that are owned by a session or have a time to live are left\n"
-        "alone. revert needs confirmation if it warns of a risk, for example before it removes\n"
-        "over half of the files.\n"
+        "mtimes, extended attributes and links. Newer files are removed. Reverting the whole\n"
+        "tree, with / or without DIR, needs --force. Files that are owned by a session or have a\n"
+        "time to live are left alone. revert needs confirmation if it warns of a risk, for\n"
+        "example before it removes over half of the files.\n"
         "\n"
         "A revert is a new change: 'raftctl log' shows it, and it can be undone. It fails if\n"
         "another client changes one of the files while it runs. It is atomic up to 75,000 steps\n"

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/mem.h"
+#include "../../cluster/own_rights.h"
 #include "../../history/reading/changes.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
@@ -29,16 +31,20 @@ static int list_snapshots(struct ctl *ctl)
 	qsort(all.at, all.n, sizeof(*all.at), by_age);
 	list = json_array();
 	if (all.n > 0)
-		buf_printf(&cells, "NAME\tPOINT\tCREATED\n");
+		buf_printf(&cells, "NAME\tPOINT\tCREATED\tLARGE FILES\n");
 	for (const struct past_point *p = all.at; p < all.at + all.n; p++) {
 		json_t *o = json_pack("{s:I, s:s}", "point", (json_int_t)p->stamp.index, "created",
 		                      shown_date(p->named_ns / 1000000000).text);
 
 		ctl_json_set_bytes(o, "name", p->name.p, p->name.len);
+		(void)json_object_set_new(o, "large_file_bytes",
+		                          p->is_whole ? json_integer((json_int_t)p->large_bytes)
+		                                      : json_null());
 		(void)json_array_append_new(list, o);
 		text_put_escaped(&cells, p->name.p, p->name.len);
-		buf_printf(&cells, "\t%" PRIu64 "\t%s\n", p->stamp.index,
-		           shown_local_date(p->named_ns).text);
+		buf_printf(&cells, "\t%" PRIu64 "\t%s\t%s\n", p->stamp.index,
+		           shown_local_date(p->named_ns).text,
+		           p->is_whole ? shown_size(p->large_bytes).text : "not kept");
 	}
 	ctl_print_table(ctl, json_pack("{s:o}", "snapshots", list), &cells);
 	return CTL_DONE;
@@ -62,12 +68,37 @@ static int explain_failure(struct ctl *ctl, const char *name, int code)
 	return ctl_past_failed(ctl, name, code, true);
 }
 
+/* Warn of the contents that a new snapshot will not keep. */
+static int name_omissions(struct ctl *ctl)
+{
+	SCOPED(own_rights_free) struct own_rights rights = {0};
+	struct past_status st;
+	int rc = cluster_history_status(ctl->cluster, &st);
+
+	if (rc != 0 || (rc = own_rights_get(ctl->cluster, &rights)) != 0)
+		return rc;
+	if (st.mode == PAST_METADATA)
+		ctl_warn(ctl, "the snapshot has no contents, except in directories with 'raftctl "
+		              "history on'");
+	for (const struct access_dir *d = rights.table->dirs;
+	     d < rights.table->dirs + rights.table->n_dirs; d++)
+		if (d->path.len > 0 && (d->history == PAST_OFF || d->history == PAST_METADATA))
+			ctl_warn(ctl,
+			         "the snapshot lacks the %s of %.*s, because its history is %s",
+			         d->history == PAST_OFF ? "files" : "contents", (int)d->path.len,
+			         d->path.p, past_mode_name(d->history));
+	return 0;
+}
+
 static int change_snapshot(struct ctl *ctl, enum fs_op_kind kind, const char *name)
 {
 	struct fs_result result;
-	const int rc = cluster_ask(ctl->cluster,
-	                           &(struct fs_op){kind, .past.name = fs_str_of(name)}, &result);
+	int rc = kind == FS_OP_PAST_NAME ? name_omissions(ctl) : 0;
 
+	if (rc != 0)
+		return ctl_past_failed(ctl, name, rc, false);
+	rc = cluster_ask(ctl->cluster, &(struct fs_op){kind, .past.name = fs_str_of(name)},
+	                 &result);
 	if (rc != 0)
 		return explain_failure(ctl, name, rc);
 	if (ctl->args.json) {
@@ -123,9 +154,10 @@ static const char details[] =
         "  raftctl snapshot delete before-upgrade\n"
         "\n"
         "Gives the current tree a name. The history keeps that tree until the snapshot is\n"
-        "deleted, regardless of its limits. A snapshot is not a backup: it copies nothing, and\n"
-        "has only what the history keeps, for example no contents of files above 1 MiB. There\n"
-        "can be up to 64 snapshots. Only admins can create and delete them.\n"
+        "deleted, regardless of its limits. A snapshot has files of any size, and takes space\n"
+        "only for what changes afterwards. It lacks the directories whose history is off or\n"
+        "metadata, which 'create' names. It is not a backup. There can be up to 64 snapshots.\n"
+        "Only admins can create and delete them.\n"
         "\n"
         "Exit codes: 0 done; 1 NAME already exists or is unknown, or the history is off; 2\n"
         "wrong usage; 3 no response from a majority in time; 4 permission denied.\n";

@@ -81,7 +81,8 @@ static void offer_revert(void *restoring, const struct undo_revert *v)
 	        "raftctl", "revert", shell_key(v->key).text, is_before ? "--before" : "--to",
 	        shell_number(is_before ? v->command : v->point).text,
 	        r->u.options.touches ? "--touch" : NULL,
-	        v->outlook == REVERT_SKIPS_SOME ? "--skip-missing" : NULL);
+	        v->outlook == REVERT_SKIPS_SOME ? "--skip-missing" : NULL,
+	        v->key[0] == '\0' ? "--force" : NULL);
 	struct buf others = {0};
 
 	(void)ctl_report(r->ctl, v->failure);
@@ -120,6 +121,9 @@ static void print_notices(struct restoring *r, bool is_by_key)
 		                "this command also changed keys outside %s, such as %s. To undo "
 		                "all its changes",
 		                r->u.key, r->u.left_key);
+	if (r->u.paused.last != 0 && !r->u.is_job && !r->u.is_of_job)
+		(void)ctl_offer(ctl, CTL_DONE, undo_line(r, g->number, true).text,
+		                "to undo all changes of that process");
 	if (!r->u.is_of_job || r->ask != NULL)
 		return;
 	(void)ctl_offer(ctl, CTL_DONE, undo_line(r, g->number, true).text,
@@ -402,9 +406,6 @@ static int undo_command(struct ctl *ctl)
 	is_number = text_to_number(text, &number) && number != 0;
 	if (!is_number && (status = ctl_take_folder(ctl, 0, key)) != CTL_DONE)
 		return status;
-	if (text[0] == '\0')
-		return ctl_usage_error(
-		        ctl, "KEY is empty. To undo the last change of any key, use /", NULL);
 	(void)restoring_begin(&r, ctl);
 	status = restoring_report(&r);
 	r.u.is_job = job != NULL;
@@ -439,6 +440,8 @@ static const char details[] =
         "\n"
         "A job is a series of commands from one terminal, script or service with no pause of\n"
         "2 s. If the command was part of a job, undo offers to undo all of it, as --job does.\n"
+        "A program that paused and has exited, such as 'rm -i', belongs to one job. To undo only\n"
+        "its last part, a script needs --yes.\n"
         "\n"
         "Undo refuses to overwrite later changes. An undo is itself a change, so a second\n"
         "'raftctl undo KEY' reverses the first. To go further back, undo by number, newest\n"

@@ -248,10 +248,10 @@ int restoring_report(struct restoring *r)
 
 int restoring_begin(struct restoring *r, struct ctl *ctl)
 {
-	const struct undo_options options = {ctl_has_option(ctl, OPT_TOUCH),
-	                                     ctl_has_option(ctl, OPT_SKIP_MISSING),
-	                                     ctl_has_option(ctl, OPT_FORCE), PLAN_LOCK_WAIT_MS,
-	                                     local_source_of_raftctl()->command};
+	const struct undo_options options = {
+	        ctl_has_option(ctl, OPT_TOUCH),     ctl_has_option(ctl, OPT_SKIP_MISSING),
+	        ctl_has_option(ctl, OPT_FORCE),     PLAN_LOCK_WAIT_MS,
+	        local_source_of_raftctl()->command, local_source_is_running};
 
 	*r = (struct restoring){.ctl = ctl};
 	return undo_begin(&r->u, ctl->cluster, ctl_plan_user(ctl, &r->progress), options);
@@ -269,7 +269,7 @@ static int confirm_steps(struct restoring *r)
 		print_steps(r, stderr, count_fitting_steps(r));
 		return r->ask(r);
 	}
-	if (r->u.trees.n_steps > 0)
+	if (r->u.trees.n_steps > 0 || r->u.is_partial)
 		(void)plan_confirm(&r->u.plan, &r->u.failure);
 	return restoring_report(r);
 }

@@ -51,6 +51,16 @@ bool ctl_is_decided(const struct ctl *ctl)
 	       ctl_has_option(ctl, OPT_DRY_RUN);
 }
 
+int ctl_check_replacing_top(const struct ctl *ctl)
+{
+	if (ctl_has_option(ctl, OPT_FORCE) || ctl_has_option(ctl, OPT_DRY_RUN))
+		return CTL_DONE;
+	return ctl_error(
+	        ctl, CTL_USAGE,
+	        "this %s would replace all files of the cluster. Name a directory, or add --force",
+	        ctl->args.command->name);
+}
+
 static bool can_ask(const struct ctl *ctl)
 {
 	return !ctl_is_decided(ctl) && ctl_can_ask(ctl);

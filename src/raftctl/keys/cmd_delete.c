@@ -7,10 +7,12 @@
 #include "calls/condition.h"
 #include "calls/take_key.h"
 
-static void mention_table_keys(struct ctl *ctl, const char *key)
+/* Returns how many keys stay. */
+static size_t mention_table_keys(struct ctl *ctl, const char *key)
 {
 	struct dir_list left = {0};
 	struct fs_attr table;
+	size_t n;
 
 	key += key[0] == '/';
 	if (cluster_list_table(ctl->cluster, key, &table, &left) == 0 && left.n > 0)
@@ -18,7 +20,9 @@ static void mention_table_keys(struct ctl *ctl, const char *key)
 		        "%s: %zu keys of etcd's API at or below this path stay, because they "
 		        "are in " KEY_TABLE_NAME ". The first is " KEY_TABLE_NAME "/%s",
 		        key, left.n, left.at[0].name);
+	n = left.n;
 	dir_list_free(&left);
+	return n;
 }
 
 /* Say which rules a recursive delete removes. If the rules are not known, the delete itself fails. */
@@ -67,10 +71,12 @@ static int delete_run(struct ctl *ctl)
 		op.flags |= FS_F_RECURSIVE;
 	if (op.flags != 0 && (status = confirm_rules(ctl, key)) != CTL_DONE)
 		return status;
+	if (op.flags != 0 && mention_table_keys(ctl, key) > 0 && !ctl_user_agrees(ctl, "Continue?"))
+		return ctl_error(ctl, CTL_NO, "nothing was changed");
 	rc = cluster_change(ctl->cluster, op, &only_if, &result);
 	status = ctl_finish_change(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, &result, &only_if);
-	if (rc == -ENOENT || rc == -ENOTDIR || (rc == 0 && op.flags != 0))
-		mention_table_keys(ctl, key);
+	if (op.flags == 0 && (rc == -ENOENT || rc == -ENOTDIR))
+		(void)mention_table_keys(ctl, key);
 	return status;
 }
 

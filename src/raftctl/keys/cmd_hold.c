@@ -218,5 +218,5 @@ const struct ctl_command cmd_hold = {
         .options = options,
         .takes_program = true,
         .run = hold_run,
-        .kinds = {OPERAND_KEY},
+        .kinds = {OPERAND_KEY, OPERAND_VALUE},
 };

@@ -132,7 +132,7 @@ const struct ctl_command cmd_set = {
         .options = options,
         .run = set_run,
         .leaves_session_empty = true,
-        .kinds = {OPERAND_KEY},
+        .kinds = {OPERAND_KEY, OPERAND_VALUE},
 };
 
 /* Another name for `raftctl set`, which users of other systems know. */
@@ -146,5 +146,5 @@ const struct ctl_command cmd_setval = {
         .options = options,
         .run = set_run,
         .leaves_session_empty = true,
-        .kinds = {OPERAND_KEY},
+        .kinds = {OPERAND_KEY, OPERAND_VALUE},
 };

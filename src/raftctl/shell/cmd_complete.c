@@ -54,6 +54,7 @@ const struct ctl_command cmd_complete = {
         .summary = "complete the last word of a command line",
         .details = details,
         .operands_min = 1,
+        .kinds = {OPERAND_VALUE},
         .operands_max = 1,
         .ignores = CTL_OPTIONS_FILE | CTL_OPTIONS_CONNECTION | CTL_OPTION_JSON,
         .offline = true,

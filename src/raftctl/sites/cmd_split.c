@@ -3,7 +3,9 @@
 #include <string.h>
 #include "../../base/text.h"
 #include "../../client/health/splits.h"
+#include "../../cluster/conflicts.h"
 #include "../../sites/sites.h"
+#include "../core/failed.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 
@@ -124,6 +126,11 @@ static int split_run(struct ctl *ctl)
 
 	if (split_fetch(ctl->cluster, &split, &f) != 0)
 		return ctl_report(ctl, &f);
+	if (ctl_has_option(ctl, OPT_CONFLICTS)) {
+		const int rc = conflicts_remove_all(ctl->cluster);
+
+		return rc == 0 ? CTL_DONE : ctl_failed(ctl, "/", rc, true);
+	}
 	if (closes)
 		return close_split(ctl, &split);
 	print_split(ctl, &split);
@@ -131,18 +138,21 @@ static int split_run(struct ctl *ctl)
 }
 
 static const struct ctl_subcommand rows[] = {
-        {"close", split_run, 0, WIRE_SPLIT_ITEMS_MAX, .options = CTL_OPTION_LIST(OPT_DISCARD)},
+        {"close", split_run, 0, WIRE_SPLIT_ITEMS_MAX,
+         .options = CTL_OPTION_LIST(OPT_CONFLICTS, OPT_DISCARD)},
         {0},
 };
 
 static const struct ctl_subcommands subcommands = {
         .rows = rows,
         .unknown = "unknown action",
-        .foreign_option = "--discard needs 'split close'",
+        .foreign_option = "--discard and --conflicts need 'split close'",
         .checks_options_last = true,
 };
 
 static const struct ctl_option options[] = {
+        OPTION_FLAG(OPT_CONFLICTS,
+                    "only make 'doctor' stop reporting the conflicts of past merges"),
         OPTION_FLAG(OPT_DISCARD, "also discard unmerged changes"),
         CTL_OPTION_YES,
         {0},

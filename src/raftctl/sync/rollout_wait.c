@@ -1,7 +1,9 @@
 /* Prints the progress and the outcome of rollout_follow(). */
 #include <errno.h>
 #include <string.h>
+#include "../../base/mem.h"
 #include "../core/failed.h"
+#include "../core/offer.h"
 #include "rollout.h"
 
 #define NAMED_MAX 10u
@@ -135,6 +137,23 @@ static int pass_version(void *wait)
 	return w->on_version != NULL ? w->on_version(w->ctx) : 0;
 }
 
+static void check_down_hosts(struct rollout_wait *w, struct sync_summary *s)
+{
+	SCOPED(text_list_free) struct text_list names = {0};
+
+	rollout_find_running_hosts(w->ctl->cluster, s, &names);
+	for (size_t i = 0; i < names.n; i++)
+		(void)ctl_offer_on_cluster(
+		        w->ctl, CTL_DONE,
+		        SHELL_LINE("raftctl", "rollout", "forget", shell_key(s->key).text,
+		                   names.at[i]),
+		        "the host %s runs, but its sync does not, so it keeps the old files. Start "
+		        "sync there. If the host no longer syncs %s",
+		        names.at[i], s->key);
+	if (names.n > 0)
+		s->state = w->state = SYNC_STATE_INCOMPLETE;
+}
+
 int rollout_wait(struct rollout_wait *w)
 {
 	const struct rollout_follower printer = {w->limit_ms,  pass_version,   print_results,
@@ -144,6 +163,9 @@ int rollout_wait(struct rollout_wait *w)
 	w->printed = json_object();
 	rc = rollout_follow(w->ctl->cluster, &w->all, &printer, &w->state);
 	json_decref(w->printed);
+	for (size_t i = 0;
+	     rc == 0 && w->state < SYNC_STATE_MISSING && !w->is_after_undo && i < w->all.n; i++)
+		check_down_hosts(w, &w->all.at[i]);
 	return rc;
 }
 

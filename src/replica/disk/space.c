@@ -487,12 +487,13 @@ static void transfer_leadership(struct space *s)
 static void limit_copies(struct space *s)
 {
 	const struct past_status past = store_past_status(core_store(s->core));
+	const uint64_t bytes = past.bytes + past.large_bytes;
 	uint64_t room; /* what is free when the new copies are flushed */
 
 	if (s->total_bytes == 0)
 		return;
-	s->flushed_past_bytes = min_u64(s->flushed_past_bytes, past.bytes);
-	room = s->free_bytes - min_u64(past.bytes - s->flushed_past_bytes, s->free_bytes);
+	s->flushed_past_bytes = min_u64(s->flushed_past_bytes, bytes);
+	room = s->free_bytes - min_u64(bytes - s->flushed_past_bytes, s->free_bytes);
 	changes_set_lacks_room(s->changes, room < s->reserve_bytes || needs_full_server(s));
 	if (past.n_names == 0 || room >= TIGHT_RESERVES * s->reserve_bytes)
 		s->freeing_bytes_max = UINT64_MAX;

@@ -81,7 +81,8 @@ void trimming_note_applied(struct trimming *t, const struct fs_op *op)
 {
 	if (op->kind == FS_OP_PAST_DROP)
 		t->dropped_at = store_applied(core_store(t->core)).index;
-	if (op->kind == FS_OP_PAST_DROP || op->kind == FS_OP_PAST_SET)
+	if (op->kind == FS_OP_PAST_DROP || op->kind == FS_OP_PAST_SET ||
+	    op->kind == FS_OP_PAST_UNNAME)
 		t->due_ms = 0;
 	if (op->kind == FS_OP_PAST_SET || op->kind == FS_OP_PAST_UNNAME)
 		thinning_restart(t->thinning);
@@ -189,7 +190,8 @@ void trimming_explain_refusal(struct trimming *t)
 	log_warn("refused a change, because the disks are full. The history keeps %llu KiB for "
 	         "snapshots, "
 	         "which 'raftctl snapshot delete NAME' frees: %.*s",
-	         ull(store_past_status(s).bytes >> 10), (int)names.len, (const char *)names.data);
+	         ull((store_past_status(s).bytes + store_past_status(s).large_bytes) >> 10),
+	         (int)names.len, (const char *)names.data);
 	buf_free(&names);
 }
 

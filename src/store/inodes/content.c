@@ -16,8 +16,7 @@
 
 static void note_chunk(struct store *s, struct store_content content, uint64_t chunk)
 {
-	if (chunk < store_past_content_max(s, PAST_NOW) / STORE_CHUNK_BYTES)
-		store_note(s, RECORD_CHUNK, content.number, chunk, content.zone);
+	store_note_chunk(s, content.number, chunk, content.zone, content.ended_at);
 }
 
 uint64_t store_content_add_chunk(struct store *s, struct store_content content, uint64_t chunk,
@@ -84,9 +83,12 @@ uint64_t store_content_tail(struct store *s, uint64_t content)
 
 void store_content_cut(struct store *s, struct store_content content, uint64_t ino, uint64_t from)
 {
-	const struct record_freeing f = {from, ino, content.zone, store_keeps_past(s) ? s->notes->owner : 0};
+	struct record_freeing f = {from, ino, content.zone,
+	                           .owner = store_keeps_past(s) ? s->notes->owner : 0};
 	struct record_key k = record_key(RECORD_FREEING, 0, content.number);
 
+	if (store_has(s, FEATURE_WHOLE_SNAPSHOTS))
+		f.ended_at = content.ended_at != 0 ? content.ended_at : s->pos.index;
 	if (store_content_tail(s, content.number) == UINT64_MAX)
 		store_queue_add(&s->contents->freeing, content.number);
 	buf_clear(&s->rec);

@@ -19,11 +19,14 @@ struct store_content {
 	uint64_t number;
 	/* The file's zone, whose settings decide whether the history keeps overwritten chunks. */
 	uint64_t zone;
+	/* No history point from this log index on has these chunks in a file with a name; 0: any point may. */
+	uint64_t ended_at;
 };
 
 static inline struct store_content store_content_of(const struct store_inode *n)
 {
-	return (struct store_content){n->content, n->zone};
+	return (struct store_content){n->content, n->zone,
+	                              n->attr.nlink == 0 ? n->attr.version : 0};
 }
 
 /* Write a file chunk that does not exist yet, or delete one if it exists. Both return its size in

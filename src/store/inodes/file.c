@@ -120,7 +120,7 @@ static void cut_by_copying(struct store *s, struct store_inode *n, uint64_t keep
 		chunk_load(s, old, i);
 		chunk_store(s, n, i, s->contents->chunk.data, s->contents->chunk.len, true);
 	}
-	store_content_free(s, (struct store_content){old, n->zone}, old_chunks);
+	store_content_free(s, (struct store_content){old, .zone = n->zone}, old_chunks);
 }
 
 /* Shorten a large file that is still large afterwards, so its content stays in chunks. */
@@ -193,6 +193,18 @@ void store_file_resize(struct store *s, struct store_inode *n, uint64_t size)
 	}
 	store_quota_count(s, n->quota, 0, (int64_t)(size - old));
 	n->attr.size = size;
+}
+
+void store_file_take_content(struct store *s, struct store_inode *n, struct store_inode *from)
+{
+	rfs_check(!is_small(from->attr.size));
+	store_file_resize(s, n, 0);
+	n->content = from->content;
+	n->attr.size = from->attr.size;
+	n->attr.blocks = from->attr.blocks;
+	store_quota_count(s, from->quota, 0, -(int64_t)n->attr.size);
+	store_quota_count(s, n->quota, 0, (int64_t)n->attr.size);
+	from->attr.size = 0;
 }
 
 /* ---- write and read ---- */

@@ -29,5 +29,7 @@ uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset
  * file. The end of the file counts as a hole. Returns -ENXIO if there is no more data. */
 int store_file_seek(struct store *s, const struct store_inode *n, uint64_t offset, bool hole,
                     uint64_t *found);
+/* Replace the content of `n` with that of the large file `from`, without copying it. The caller frees `from`. */
+void store_file_take_content(struct store *s, struct store_inode *n, struct store_inode *from);
 
 #endif

@@ -26,18 +26,19 @@ static void subtract_blocks(struct store *s, uint64_t content, uint64_t ino, uin
 void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
 {
 	const uint64_t owner = s->notes->owner;
+	struct store_content queued;
 	struct store_dropped gone;
 	struct record_freeing f;
 
 	if (store_content_find_queued(s, content, &f) != 1)
 		return;
 	s->notes->owner = f.owner;
-	store_content_drop(s, (struct store_content){content, f.zone}, f.next, UINT64_MAX, most,
-	                   &gone);
+	queued = (struct store_content){content, f.zone, f.ended_at};
+	store_content_drop(s, queued, f.next, UINT64_MAX, most, &gone);
 	if (f.ino != 0)
 		subtract_blocks(s, content, f.ino, gone.blocks);
 	if (gone.chunks == most)
-		store_content_cut(s, (struct store_content){content, f.zone}, f.ino, gone.next);
+		store_content_cut(s, queued, f.ino, gone.next);
 	else
 		store_content_dequeue(s, content);
 	s->notes->owner = owner;

@@ -112,7 +112,8 @@ int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err)
 	s->author = 0;
 	s->source = (struct record_source){0};
 	*s->notes =
-	        (struct store_notes){s->notes->at, .cap = s->notes->cap, .next_ino = s->m.next_ino};
+	        (struct store_notes){s->notes->at, .cap = s->notes->cap, .next_ino = s->m.next_ino,
+	                             .snapshot_next_ino = s->notes->snapshot_next_ino};
 	s->contents->freed = 0;
 	*s->reports = (struct store_reports){0};
 	store_paths_trim(s);

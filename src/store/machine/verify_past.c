@@ -60,7 +60,7 @@ static const char *check_journal(struct store *s, struct verify_past *v, const s
 		                   : "the journal record has an invalid key or no history point";
 	if (v->bytes == NULL)
 		v->bytes = mem_calloc(s->points->n, sizeof(*v->bytes));
-	v->bytes[p - s->points->at] += j.bytes;
+	v->bytes[p - s->points->at][w->key.kind == RECORD_SNAPSHOT_JOURNAL] += j.bytes;
 	v->listed += j.weight;
 	return NULL;
 }
@@ -78,9 +78,10 @@ const char *store_verify_past_record(struct store *s, struct verify_past *v,
 		return find_point(s, w->key.first) != NULL
 		               ? NULL
 		               : "the history point is not in the in-memory table";
+	if (w->key.kind == RECORD_JOURNAL || w->key.kind == RECORD_SNAPSHOT_JOURNAL)
+		return check_journal(s, v, w);
 	if (w->key.kind != RECORD_POINT_NAME)
-		return w->key.kind == RECORD_JOURNAL ? check_journal(s, v, w)
-		                                     : check_image(s, v, w);
+		return check_image(s, v, w);
 	named = w->key.first < PAST_NAMES_MAX ? find_point(s, s->points->names[w->key.first].point)
 	                                      : NULL;
 	return named != NULL && named->is_dropped == 0
@@ -94,7 +95,8 @@ int store_verify_past_sums(struct store *s, const struct verify_past *v)
 	uint64_t bytes = 0;
 
 	for (size_t i = 0; store_get_point(s, i, &p); i++) {
-		if (s->points->at[i].bytes != (v->bytes != NULL ? v->bytes[i] : 0))
+		if (s->points->at[i].bytes != (v->bytes != NULL ? v->bytes[i][0] : 0) ||
+		    s->points->at[i].late_bytes != (v->bytes != NULL ? v->bytes[i][1] : 0))
 			return store_fail(s, RFS_ECORRUPT,
 			                  "the recorded size of history point %llu is wrong",
 			                  (unsigned long long)p.index);

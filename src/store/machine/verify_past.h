@@ -11,8 +11,8 @@ struct verify_past {
 	/* The sum of the hashes of all before-images, and the sum of the hashes that the journal records give for them.
 	 * The two must be equal. */
 	uint64_t images, listed;
-	/* For each history point, the total size of the old values that it keeps. */
-	uint64_t *bytes;
+	/* For each history point, the sums for record_point.bytes and for record_point.late_bytes. */
+	uint64_t (*bytes)[2];
 };
 
 /* Check one record of the history. Returns NULL if it is valid, otherwise a description of the problem. */

@@ -9,10 +9,8 @@
 
 #include <sys/param.h>
 #include "hidden.h"
+#include "large_files.h"
 #include "tags.h"
-
-/* Moving the old value of a file chunk to another history point counts as this many steps of work. */
-#define CHUNK_STEPS 16u
 
 void store_point_drop(struct store *s, struct record_point *p)
 {
@@ -61,7 +59,7 @@ static uint64_t drop_image(struct store *s, struct past_subject of, struct recor
 			store_image_add(s, of, previous, &image);
 		else if (has_own == 1 && of.kind == RECORD_DENTRY)
 			pass_on_removal(s, of, dropped, previous);
-		steps = has_own == 0 && of.kind == RECORD_CHUNK ? CHUNK_STEPS : 2;
+		steps = has_own == 0 && of.kind == RECORD_CHUNK ? STORE_CHUNK_STEPS : 2;
 	}
 	store_image_remove(s, of, dropped);
 	return steps;
@@ -98,6 +96,8 @@ void store_past_drop_some(struct store *s)
 	uint64_t steps = 0;
 	size_t emptied = 0;
 
+	if (!store_late_images_release(s, &steps))
+		return;
 	for (size_t i = 0; emptied < all->n_dropped && steps < s->limits.past_steps; i++) {
 		struct record_point *p = &all->at[i];
 

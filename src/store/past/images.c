@@ -25,7 +25,8 @@ struct record_key store_journal_key(struct past_subject of, uint64_t point)
 {
 	const uint64_t kind = (uint64_t)(strchr(journal_kinds, (int)of.kind) - journal_kinds);
 
-	return record_past_key(RECORD_JOURNAL, point, of.first << KIND_BITS | kind, of.second);
+	return record_past_key(store_is_late_chunk(of) ? RECORD_SNAPSHOT_JOURNAL : RECORD_JOURNAL,
+	                       point, of.first << KIND_BITS | kind, of.second);
 }
 
 void store_journal_open(struct store *s, struct store_walk *w, struct past_cursor at)
@@ -165,12 +166,19 @@ bool store_list_point(struct store *s, struct past_cursor *next, store_listed_fn
 /* ---- writing ---- */
 
 /* Add (`sign` 1) or subtract (`sign` -1) the size of a before-image in three totals: that of its history point, that of
- * the job that caused it, and that of the whole history. */
-static void count_bytes(struct store *s, struct record_point *point, const struct record_journal *j,
-                        int sign)
+ * the job that caused it, and that of the whole history. Late chunks have totals of their own. */
+static void count_bytes(struct store *s, struct past_subject of, struct record_point *point,
+                        const struct record_journal *j, int sign)
 {
 	const uint64_t bytes = sign > 0 ? j->bytes : 0 - j->bytes;
 
+	if (store_is_late_chunk(of)) {
+		s->points->n_released -= store_point_is_released(point);
+		point->late_bytes += bytes;
+		s->points->late_bytes += bytes;
+		s->points->n_released += store_point_is_released(point);
+		return;
+	}
 	point->bytes += bytes;
 	s->past.bytes += bytes;
 	store_loads_count(s, j->load, bytes);
@@ -188,7 +196,7 @@ static void add_encoded(struct store *s, struct past_subject of, struct record_p
 	buf_clear(&s->rec);
 	record_put_journal(&s->rec, &j);
 	(void)store_past_add(s, &listed, &s->rec);
-	count_bytes(s, point, &j, 1);
+	count_bytes(s, of, point, &j, 1);
 }
 
 void store_image_add(struct store *s, struct past_subject of, struct record_point *point,
@@ -214,7 +222,7 @@ void store_image_remove(struct store *s, struct past_subject of, struct record_p
 	}
 	store_past_del(s, &listed, store_weight(record_key_bytes(&listed), v));
 	store_past_del(s, &k, j.weight);
-	count_bytes(s, point, &j, -1);
+	count_bytes(s, of, point, &j, -1);
 }
 
 void store_image_replace(struct store *s, struct past_subject of, struct record_point *point,

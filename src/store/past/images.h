@@ -13,6 +13,15 @@ struct past_subject {
 	uint64_t first, second;
 };
 
+/* Moving the image of a file chunk to another history point counts as this many steps of work. */
+#define STORE_CHUNK_STEPS 16u
+
+/* Whether only a whole snapshot keeps images of this record (large_files.h). */
+static inline bool store_is_late_chunk(struct past_subject of)
+{
+	return of.kind == RECORD_CHUNK && of.second >= PAST_LARGE_BYTES_MAX / STORE_CHUNK_BYTES;
+}
+
 static inline enum record_kind store_image_kind(enum record_kind kind)
 {
 	return (enum record_kind)(kind - 'A' + 'a');

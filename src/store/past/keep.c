@@ -11,6 +11,7 @@
 #include "../records/notes.h"
 #include "drop.h"
 #include "hidden.h"
+#include "large_files.h"
 #include "tags.h"
 
 /* ---- saving the old values of records ---- */
@@ -187,6 +188,30 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	return true;
 }
 
+/* Save the old value of a late chunk for the newest snapshot that may need it (large_files.h). */
+static void save_late_image(struct store *s, const struct store_note *note, enum past_mode mode)
+{
+	const struct past_subject of = {note->kind, note->first, note->second};
+	struct record_point *snapshot =
+	        store_whole_snapshot_at(s, note->ended_at != 0 ? note->ended_at - 1 : PAST_NOW);
+	struct record_image image = {.first_change = s->pos.index};
+	uint64_t found;
+	int rc;
+
+	if (snapshot == NULL || of.first >= snapshot->next_ino ||
+	    store_image_is_large(s, of, snapshot->stamp.index) ||
+	    store_image_seek(s, of, snapshot->stamp.index, NULL, &found, NULL) != 0)
+		return;
+	rc = engine_get_before(s->e, note->change, &image.value, &s->fail);
+	if (rc < 0)
+		return;
+	if (rc == 0 || mode != PAST_ON)
+		image = (struct record_image){rc == 0 ? IMAGE_ABSENT : IMAGE_NOT_KEPT,
+		                              .first_change = s->pos.index};
+	store_image_add(s, of, snapshot, &image);
+	store_point_save(s, snapshot);
+}
+
 /* Whether an earlier log entry has already saved the old value of this record at the history point `point`. That is
  * normally so if the record has changed after the point's log index.
  *
@@ -215,6 +240,11 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 		struct record_point *point =
 		        mode == PAST_OFF ? store_point_at(s, last_point) : newest;
 
+		if (store_is_late_chunk(
+		            (struct past_subject){note->kind, note->first, note->second})) {
+			save_late_image(s, note, mode);
+			continue;
+		}
 		if (note->kind == RECORD_DENTRY && !s->e->batch[note->change].record->exists)
 			s->points->lacks_removal = false;
 		if (point != NULL)

@@ -9,12 +9,14 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include "../../base/mem.h"
 #include "../../model/exact.h"
 #include "../../model/key_table.h"
 #include "../inodes/acl.h"
 #include "../inodes/file.h"
 #include "../inodes/zones.h"
 #include "../records/notes.h"
+#include "large_files.h"
 
 /* After stepping over this many old values of one record, a walk seeks to the next record instead. */
 #define SKIPPED_MAX 8u
@@ -413,14 +415,20 @@ static int check_kept(enum image_state state)
 	return state == IMAGE_NOT_KEPT ? RFS_ENOTKEPT : 0;
 }
 
-/* Check whether the old version `then` of a file can be read although the file is too large for the history. It can if
- * the file has not changed since, because its present chunks are then still right. */
-static int check_large_file(struct past_tree *t, const struct store_inode *then)
+/* The old version `then` of a file is too large for the history. Find a point that still has its chunks: a snapshot
+ * with that version, or t->point if the present file has that version. */
+static int find_large_file(struct past_tree *t, const struct store_inode *then, uint64_t *point)
 {
+	const struct record_point *snapshot = store_whole_snapshot_at(t->s, t->point);
 	struct past_inode now;
 	struct past_tree present;
 	int rc;
 
+	if (t->point != PAST_NOW && snapshot != NULL &&
+	    (snapshot->stamp.index == t->point || then->attr.version <= snapshot->stamp.index)) {
+		*point = snapshot->stamp.index;
+		return 0;
+	}
 	(void)store_past_open(t->s, PAST_NOW, &present);
 	rc = store_past_inode(&present, then->attr.ino, &now);
 	store_past_close(&present);
@@ -429,15 +437,18 @@ static int check_large_file(struct past_tree *t, const struct store_inode *then)
 	return rc == STORE_FAILED ? rc : RFS_ENOTKEPT;
 }
 
-static int read_chunks(struct past_tree *t, uint64_t content, uint64_t offset, uint64_t len,
-                       struct buf *out)
+static int read_chunks(struct store *s, uint64_t point, uint64_t content, uint64_t offset,
+                       uint64_t len, struct buf *out)
 {
+	SCOPED(store_past_close) struct past_tree t;
 	struct record_image chunk;
 
+	(void)store_past_open(s, point, &t);
 	for (size_t part; len > 0; offset += part, len -= part) {
 		const size_t at = offset % STORE_CHUNK_BYTES;
 		int rc = store_past_record(
-		        t, (struct past_subject){RECORD_CHUNK, content, offset / STORE_CHUNK_BYTES},
+		        &t,
+		        (struct past_subject){RECORD_CHUNK, content, offset / STORE_CHUNK_BYTES},
 		        &chunk);
 
 		if (rc != 0 || (rc = check_kept(chunk.state)) != 0)
@@ -453,17 +464,18 @@ int store_past_read(struct past_tree *t, const struct past_inode *file, uint64_t
 {
 	const struct store_inode *n = &file->n;
 	const bool is_inline = record_is_inline(n->attr.mode, n->attr.size);
+	uint64_t point = t->point;
 	int rc = n->attr.size > 0 && (is_inline || file->state == IMAGE_DESTROYED)
 	                 ? check_kept(file->state)
 	                 : 0;
 
 	if (rc == 0 && n->attr.size > store_past_content_max(t->s, t->point))
-		rc = check_large_file(t, n);
+		rc = find_large_file(t, n, &point);
 	if (rc != 0 || offset >= n->attr.size)
 		return rc;
 	len = MIN(len, n->attr.size - offset);
 	if (!is_inline)
-		return read_chunks(t, n->content, offset, len, out);
+		return read_chunks(t->s, point, n->content, offset, len, out);
 	buf_put(out, n->data + offset, (size_t)len);
 	return 0;
 }

@@ -93,6 +93,8 @@ static struct record_point *append_point(struct store_points *all, const struct 
 	all->tags = mem_grow(all->tags, &all->cap_tags, all->n + 1, sizeof(*all->tags));
 	all->tags[all->n] = (struct point_tags){0};
 	all->n_dropped += p->is_dropped != 0;
+	all->n_released += store_point_is_released(p);
+	all->late_bytes += p->late_bytes;
 	return &all->at[all->n++];
 }
 
@@ -212,7 +214,8 @@ struct past_status store_past_status(const struct store *s)
 	                         .bytes = s->past.bytes,
 	                         .keeps_large = s->settings.large_from != 0,
 	                         .n_points = s->points->n - s->points->n_dropped,
-	                         .is_dropping = s->points->n_dropped > 0};
+	                         .is_dropping = s->points->n_dropped + s->points->n_released > 0,
+	                         .large_bytes = s->points->late_bytes};
 
 	for (size_t i = 0; i < PAST_NAMES_MAX; i++)
 		st.n_names += s->points->names[i].point != 0;
@@ -339,6 +342,8 @@ const char *store_point_load(struct store *s, const struct store_walk *w, void *
 	    (s->past.pending.index != 0 && p.stamp.index >= s->past.pending.index))
 		return "the history point is listed twice, or is newer than the last change";
 	(void)append_point(s->points, &p);
+	if (p.is_whole != 0)
+		s->notes->snapshot_next_ino = p.next_ino;
 	s->points->lacks_tags = true;
 	return NULL;
 }

@@ -19,6 +19,8 @@ struct store_points {
 	struct record_point *at;
 	size_t n, cap;
 	size_t n_dropped;
+	size_t n_released;   /* how many points pass store_point_is_released() */
+	uint64_t late_bytes; /* the sum over all points */
 	/* The search tags (tags.h) of each point in `at`. `n_tags` is the total number of tags of all points. */
 	struct point_tags *tags;
 	size_t cap_tags, n_tags;
@@ -49,6 +51,12 @@ struct job_points {
 	struct job_payer payer;
 	bool charges_program;
 };
+
+/* Whether the point is a deleted snapshot that still has images of late chunks (large_files.h). */
+static inline bool store_point_is_released(const struct record_point *p)
+{
+	return p->is_whole == 0 && p->late_bytes > 0;
+}
 
 /* The number of history points before the log index `index`, including dropped ones. */
 size_t store_points_before(const struct store *s, uint64_t index);

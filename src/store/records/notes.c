@@ -36,9 +36,23 @@ void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t
 	                                            second,
 	                                            zone,
 	                                            is_touched ? notes->touched_version : 0,
+	                                            0,
 	                                            !notes->is_visible,
 	                                            notes->tree_job,
 	                                            notes->owner};
+}
+
+void store_note_chunk(struct store *s, uint64_t content, uint64_t chunk, uint64_t zone,
+                      uint64_t ended_at)
+{
+	struct store_notes *notes = s->notes;
+	const size_t n = notes->n;
+
+	if (chunk < store_past_content_max(s, PAST_NOW) / STORE_CHUNK_BYTES ||
+	    content < notes->snapshot_next_ino)
+		store_note(s, RECORD_CHUNK, content, chunk, zone);
+	if (notes->n > n)
+		notes->at[n].ended_at = ended_at;
 }
 
 static bool is_of_other_command(const struct store *s, uint64_t version,

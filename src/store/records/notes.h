@@ -28,6 +28,7 @@ struct store_note {
 	/* For an inode, its version before this change: the index of the log entry that changed it last. It is 0 if
 	 * that is not known, and for other kinds of records. */
 	uint64_t changed_at;
+	uint64_t ended_at; /* for a chunk: store_content.ended_at */
 	/* Users do not see this change, for instance because it only frees what an earlier entry removed. */
 	bool is_cleanup;
 	/* Copies of store_notes.tree_job and store_notes.owner from the time of this change. */
@@ -59,6 +60,8 @@ struct store_notes {
 	uint64_t unlinked_at;
 	/* The next free inode number, as it was before the current log entry. */
 	uint64_t next_ino;
+	/* A whole snapshot may contain the file contents whose numbers are below this one. */
+	uint64_t snapshot_next_ino;
 	/* The inode that was changed last, and the version that it had before that change. */
 	uint64_t touched_ino, touched_version;
 	/* The same for the last two regular files, the newest first: a rename can change two. */
@@ -95,6 +98,9 @@ static inline uint64_t store_past_content_max(const struct store *s, uint64_t po
  * mode. Call this only for inodes, names, hard links, chunks and extended attributes. */
 void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t second,
                 uint64_t zone);
+/* store_note() for a file chunk, if the history or a snapshot keeps it. */
+void store_note_chunk(struct store *s, uint64_t content, uint64_t chunk, uint64_t zone,
+                      uint64_t ended_at);
 
 /* Note that the current log entry overwrites a file version, which the history may want to keep. The user command
  * `source` wrote that version at the log index `version`. */

@@ -144,6 +144,10 @@ struct record_point {
 	 * has the jobs that made these changes. `hidden_jobs` has the jobs for which a file version was overwritten
 	 * without being kept in a point. Both are 0 if the first of these changes predates FEATURE_HIDDEN_CHANGES. */
 	uint64_t jobs, hidden_jobs;
+	/* 1 while the point is a snapshot that has the contents of large files (past/large_files.h). */
+	uint64_t is_whole;
+	/* The size of the point's images of late chunks, which `bytes` does not include. */
+	uint64_t late_bytes;
 };
 void record_put_point(struct buf *b, const struct record_point *p);
 const char *record_get_point(struct engine_bytes v, uint64_t index, struct record_point *p);

@@ -10,7 +10,7 @@
 
 /* ---- keys ---- */
 
-static const char kinds[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZcdijmnpsx"; /* enum record_kind */
+static const char kinds[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZcdijkmnpsx"; /* enum record_kind */
 
 /* A number below KEY_SMALL_END is one byte. A larger one is the byte KEY_SMALL_END - 1 + n, and then
  * its n big-endian bytes without leading zeros. So keys sort like their numbers. */
@@ -202,6 +202,7 @@ static const struct {
 	NUMBER(write_locked_at),
 	NUMBER(overwritten_at),
 	NUMBER(truncated_at),
+	NUMBER(deployed_at),
 };
 /* clang-format on */
 #define INODE_NUMBERS ((unsigned)(sizeof(inode_numbers) / sizeof(inode_numbers[0])))

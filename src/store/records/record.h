@@ -60,6 +60,7 @@ enum record_kind {
 	RECORD_DENTRY_IMAGE = 'd',
 	RECORD_INODE_IMAGE = 'i',
 	RECORD_JOURNAL = 'j',
+	RECORD_SNAPSHOT_JOURNAL = 'k',
 	RECORD_PAST = 'm',
 	RECORD_NAME_IMAGE = 'n',
 	RECORD_POINT = 'p',
@@ -151,6 +152,7 @@ struct store_inode {
 	uint64_t rewritten_at;
 	/* Log indexes of the last overwrite (see FS_EMPTY_OVERWRITES), and of the last other truncation; 0: none is known. */
 	uint64_t overwritten_at, truncated_at;
+	uint64_t deployed_at; /* the last deployment to this directory, as a log index; 0: none */
 	uint64_t mapped_by;     /* the session whose last lock of bytes had FS_F_MAPPED; 0: none */
 	uint64_t write_locked_at; /* log index of the last grant of an exclusive lock of bytes; 0: none is known */
 	uint64_t expires_ns;    /* when the file expires, on the steady clock; 0: never */
@@ -275,6 +277,8 @@ struct record_freeing {
 	uint64_t ino;  /* the truncated file that still uses the chunks before `next`; 0: none */
 	uint64_t zone; /* of the file */
 	uint64_t owner; /* of the images of these chunks (model/past.h) */
+	/* No history point from this log index on has these chunks in a file; 0: not known. */
+	uint64_t ended_at;
 };
 void record_put_freeing(struct buf *b, const struct record_freeing *f);
 const char *record_get_freeing(struct engine_bytes v, struct record_freeing *f);

@@ -121,6 +121,10 @@ enum store_feature {
 	FEATURE_GRANT_TIMES = FS_VERSION_2_0,
 	/* In earlier protocol versions, a new cluster does not record when it was founded. */
 	FEATURE_FOUNDED = FS_VERSION_2_0,
+	/* In earlier protocol versions, a user's snapshot lacks the contents of large files. */
+	FEATURE_WHOLE_SNAPSHOTS = FS_VERSION_2_0,
+	/* In earlier protocol versions, a directory does not record that it was deployed. */
+	FEATURE_DEPLOYED_AT = FS_VERSION_2_0,
 };
 
 #endif

@@ -2,13 +2,16 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../base/process/subprocess.h"
+#include "../../base/text.h"
 
 #define PACKED    ".tar.gz"
 #define ARCHIVE   STATE_ORIGINAL PACKED /* release 1.2.0 packed STATE_ORIGINAL during a test */
@@ -202,6 +205,67 @@ static int restore_entry(int at, const char *name, const struct stat *st, void *
 int aside_restore(const struct state_dir *s, int original, const struct manifest *shown)
 {
 	return restore_dir(original, ".", &(struct restoration){s, shown, "", s->dir_fd});
+}
+
+/* ---- changes that were made on this host later ---- */
+
+static const char *const local_prefixes[] = {[ASIDE_ADDED] = "added-", [ASIDE_EDITED] = "edited-"};
+static const char *const local_dirs[] = {[ASIDE_ADDED] = "added", [ASIDE_EDITED] = "edited"};
+
+struct local_copies {
+	const char *prefix;
+	size_t n;
+	uint64_t oldest, newest;
+	char oldest_name[NAME_MAX + 1];
+};
+
+static int count_local_copy(int, const char *name, const struct stat *, void *local_copies)
+{
+	struct local_copies *all = local_copies;
+	uint64_t number;
+
+	if (!text_has_prefix(name, all->prefix))
+		return 0;
+	number = strtoull(name + strlen(all->prefix), NULL, 10);
+	if (all->n++ == 0 || number < all->oldest) {
+		all->oldest = number;
+		(void)snprintf(all->oldest_name, sizeof(all->oldest_name), "%s", name);
+	}
+	all->newest = MAX(all->newest, number);
+	return 0;
+}
+
+int aside_finish_local(const struct state_dir *s, enum aside_kind kind)
+{
+	struct local_copies all = {.prefix = local_prefixes[kind]};
+	const char *dir = local_dirs[kind];
+	char name[64];
+	int rc, len;
+
+	if (unlinkat(s->fd, dir, AT_REMOVEDIR) == 0 || !disk_has(s->fd, dir))
+		return 0;
+	if ((rc = disk_each(s->fd, ".", count_local_copy, &all)) != 0)
+		return rc;
+	len = snprintf(name, sizeof(name), "%s%" PRIu64 PACKED, all.prefix, all.newest + 1);
+	if (!pack_tree(s, s->fd, dir, name)) {
+		name[(size_t)len - strlen(PACKED)] = '\0';
+		if ((rc = disk_rename(s->fd, dir, s->fd, name, 0)) != 0 ||
+		    (rc = disk_flush_all(s->fd)) != 0)
+			return rc;
+	}
+	state_log(s, "the files that were %s on this host are saved in %s/%s", dir, s->path, name);
+	if (all.n >= ASIDE_LOCAL_MAX)
+		(void)disk_remove(s->fd, all.oldest_name);
+	return 0;
+}
+
+int aside_add_local(const struct state_dir *s, enum aside_kind kind, const struct entry *e)
+{
+	const int to = mirror_dir(s->fd, local_dirs[kind], s->dir_fd);
+	const int rc = to < 0 ? to : keep_path(s->dir_fd, to, e->path);
+
+	disk_close(to);
+	return rc == -ENOENT ? 0 : rc;
 }
 
 /* ---- permanent backups ---- */

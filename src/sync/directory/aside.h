@@ -23,6 +23,14 @@ int aside_add(const struct state_dir *s, int original, const struct entry *e);
  * currently contains. A saved file is not moved back if its path is listed in `shown`. */
 int aside_restore(const struct state_dir *s, int original, const struct manifest *shown);
 
+/* Files that a user adds or edits later are saved too, but never moved back. Each kind keeps its newest ASIDE_LOCAL_MAX
+ * archives, so that a program which keeps editing a file cannot displace an added one. */
+#define ASIDE_LOCAL_MAX 20u
+enum aside_kind { ASIDE_ADDED, ASIDE_EDITED };
+/* Call aside_add_local() for each file, and then aside_finish_local(), which packs them and logs where they are. */
+int aside_add_local(const struct state_dir *s, enum aside_kind kind, const struct entry *e);
+int aside_finish_local(const struct state_dir *s, enum aside_kind kind);
+
 /* Turn the files that were set aside into a permanent backup, whose name has a timestamp. Logs the backup's path. A
  * backup inside DIR is archived with tar(1) if possible, so that no service can load it. */
 int aside_keep_for_good(const struct state_dir *s);

@@ -111,25 +111,75 @@ bool view_may_be_watched(const struct view *v)
 
 /* ---- files that sync did not create ---- */
 
-static void log_losses(const struct view *v, const struct change *c)
+/* Whether the local directory's `e` is one that sync or the reload command has written. With `only_data`, the mode and
+ * the owner may differ. */
+static bool is_known(const struct view *v, const struct entry *e, bool only_data)
+{
+	for (size_t i = 0; i <= v->copies.n; i++) {
+		const struct entry *known = manifest_find(
+		        i < v->copies.n ? &v->copies.at[i].files : &v->reloaded, e->path);
+		struct entry found = *e;
+
+		if (known != NULL && only_data &&
+		    (known->attr.mode & S_IFMT) == (e->attr.mode & S_IFMT))
+			found.attr = known->attr;
+		if (entry_is_equal(&found, known))
+			return true;
+	}
+	return false;
+}
+
+/* A file that sync may not link or move cannot be deleted either, and discard_tree() keeps it. On a full disk, a rollback
+ * matters more than the copy. */
+static int save_entry(const struct view *v, const struct writer *w, enum aside_kind kind,
+                      const struct entry *e)
+{
+	const bool has_data =
+	        S_ISREG(e->attr.mode) || S_ISDIR(e->attr.mode) || S_ISLNK(e->attr.mode);
+	const int rc = has_data ? aside_add_local(v->state, kind, e) : 0;
+
+	if (rc != -EPERM && rc != -EACCES && rc != -EBUSY && rc != -EXDEV &&
+	    !(is_no_room(rc) && w->lacks_space))
+		return rc;
+	state_log(v->state, "cannot save a copy of %s/%s: %s", v->state->dir, e->path,
+	          rfs_strerror(rc));
+	return 0;
+}
+
+static int finish_saving(const struct state_dir *s)
+{
+	const int rc = aside_finish_local(s, ASIDE_ADDED);
+
+	return rc != 0 ? rc : aside_finish_local(s, ASIDE_EDITED);
+}
+
+/* Save the files that were added or edited on this host, and that the change would remove or replace. */
+static int save_local_changes(const struct view *v, const struct writer *w)
 {
 	const struct state_dir *s = v->state;
+	const struct change *c = w->change;
+	const struct entry *saved = NULL;
+	int rc = finish_saving(s); /* after a crash */
 
-	for (const struct entry *e = v->found.at + 1; e < v->found.at + v->found.n; e++) {
+	for (const struct entry *e = v->found.at + 1; rc == 0 && e < v->found.at + v->found.n;
+	     e++) {
 		const struct entry *wanted = manifest_find(c->wanted, e->path);
-		bool is_known = entry_is_equal(e, manifest_find(&v->reloaded, e->path));
 
-		if (entry_is_equal(e, wanted) || (entry_is_dir(e) && entry_is_dir(wanted)))
+		if (entry_is_equal(e, wanted) || (entry_is_dir(e) && entry_is_dir(wanted)) ||
+		    entry_contains(saved, e->path))
 			continue;
-		for (size_t i = 0; !is_known && i < v->copies.n; i++)
-			is_known =
-			        entry_is_equal(e, manifest_find(&v->copies.at[i].files, e->path));
-		if (!c->keeps_strangers && change_is_stranger(c, e))
+		if (!c->keeps_strangers && change_is_stranger(c, e)) {
 			state_log(s, "removing %s/%s, which sync did not create", s->dir, e->path);
-		else if (!is_known && !entry_is_dir(e) &&
-		         copies_find_own(&v->copies, e->path) != NULL)
+			rc = save_entry(v, w, ASIDE_ADDED, saved = e);
+		} else if (!entry_is_dir(e) && copies_find_own(&v->copies, e->path) != NULL &&
+		           !is_known(v, e, false)) {
 			state_log(s, "discarding a local change to %s/%s", s->dir, e->path);
+			rc = is_known(v, e, true) ? 0 : save_entry(v, w, ASIDE_EDITED, e);
+		}
 	}
+	if (rc == 0)
+		rc = finish_saving(s);
+	return is_no_room(rc) && w->lacks_space ? 0 : rc;
 }
 
 static int add_displaced(const struct view *v, const struct change *c)
@@ -309,8 +359,8 @@ static int change_dir(struct view *v, struct writer *w, struct copy *copy)
 	int rc;
 
 	v->has_changed |= steps > 0 && (copy != NULL || is_own(v));
-	if (steps > 0 && is_own(v) && !w->lacks_space)
-		log_losses(v, w->change);
+	if (steps > 0 && is_own(v) && (rc = save_local_changes(v, w)) != 0)
+		return rc;
 	if (w->change->keeps_strangers || w->lacks_space || !suits_exchange || !may_exchange(v)) {
 		rc = update_dir(v, w, copy, steps);
 	} else if ((rc = copy != NULL ? exchange_dir(v, w, copy, steps)

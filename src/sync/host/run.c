@@ -99,7 +99,9 @@ static int run_agent(struct machine *m, struct rfs_err *err)
  * version. A service that is already running would need a reload, and `sync --prepare` never reloads. */
 static bool is_before_start(const struct machine *m)
 {
-	const enum unit_state state = service_inspect(m->connection, m->request.service).state;
+	const enum unit_state state =
+	        service_inspect(m->connection, m->request.service, m->request.must_service_exist)
+	                .state;
 
 	return state == UNIT_STOPPED || state == UNIT_DUE || state == UNIT_JOB ||
 	       (state == UNIT_UNKNOWN && !m->request.has_no_service);
@@ -213,7 +215,7 @@ int sync_run(const struct sync_request *request, const struct sync_caller *calle
 	rfs_check(request->turns > 0 ? request->repeat_ms == 0 : request->canary_ms == 0);
 	*signum = 0;
 	if (request->must_service_exist &&
-	    service_inspect(caller->connection, request->service).state == UNIT_MISSING)
+	    service_inspect(caller->connection, request->service, true).state == UNIT_MISSING)
 		return failure_set(f, RFS_ECONFIG, "sync: systemd has no service %s",
 		                   request->service);
 	m = mem_zalloc(sizeof(*m));

@@ -48,13 +48,13 @@ static uint64_t find_number(const char *text, const char *name)
 
 /* ---- one unit ---- */
 
-/* Whether the unit is meant to exit: it is a oneshot service, or a timer or a path unit starts it. sync does not
- * monitor such a unit. */
-static bool is_job(const char *text)
+/* Whether the unit is meant to exit. sync does not monitor such a unit. A timer suggests that too, unless the user has
+ * named the unit as the service. */
+static bool is_job(const char *text, bool is_named)
 {
 	return has_value(text, "RemainAfterExit", "no") &&
-	       (has_value(text, "Type", "oneshot") || mentions(text, "TriggeredBy", ".timer") ||
-	        mentions(text, "TriggeredBy", ".path"));
+	       (has_value(text, "Type", "oneshot") ||
+	        (!is_named && mentions(text, "TriggeredBy", ".timer")));
 }
 
 /* A process that exits by itself does so while its unit is still active. After `systemctl stop`, the unit leaves the
@@ -94,7 +94,7 @@ static uint64_t find_requested_stop(const char *text)
 	return is_certain ? left_us : 0;
 }
 
-static enum unit_state parse_state(const char *text)
+static enum unit_state parse_state(const char *text, bool is_named)
 {
 	const bool is_queued = find_number(text, "Job") != 0;
 
@@ -104,7 +104,7 @@ static enum unit_state parse_state(const char *text)
 		return UNIT_MISSING;
 	if (has_value(text, "LoadState", "masked") && !has_value(text, "ActiveState", "active"))
 		return UNIT_MASKED;
-	if (is_job(text))
+	if (is_job(text, is_named))
 		return UNIT_JOB;
 	if (mentions(text, "SubState", "auto-restart"))
 		return UNIT_FAILED;
@@ -115,11 +115,16 @@ static enum unit_state parse_state(const char *text)
 	return is_queued || mentions(text, "ActiveState", "activating") ? UNIT_BUSY : UNIT_RUNNING;
 }
 
-static struct unit_status parse_status(const char *text, const char *unit)
+static struct unit_status parse_status(const char *text, const char *unit, bool is_named)
 {
 	const struct fs_str id = find_value(text, "Id");
-	struct unit_status status = {parse_state(text), .restarts = find_number(text, "NRestarts")};
+	struct unit_status status = {parse_state(text, is_named),
+	                             .restarts = find_number(text, "NRestarts")};
 
+	/* A path unit starts jobs as well as daemons. Either may be idle. */
+	if (!is_named && (status.state == UNIT_STOPPED || status.state == UNIT_EXITED) &&
+	    has_value(text, "RemainAfterExit", "no") && mentions(text, "TriggeredBy", ".path"))
+		status.state = UNIT_JOB;
 	if (status.state == UNIT_STOPPED)
 		status.stop_us = find_requested_stop(text);
 	(void)snprintf(status.id, sizeof(status.id), "%.*s", (int)id.len, id.p);
@@ -160,7 +165,8 @@ static struct unit_status inspect_listed(struct connection *c, const char *text,
 	for (const char *unit; (unit = systemctl_next_unit(&rest)) != NULL;) {
 		char *facts =
 		        fnmatch(pattern, unit, 0) == 0 ? systemctl_show(c, unit, properties) : NULL;
-		const struct unit_status status = parse_status(facts != NULL ? facts : "", unit);
+		const struct unit_status status =
+		        parse_status(facts != NULL ? facts : "", unit, false);
 
 		restarts += status.restarts;
 		is_any_running |= status.state == UNIT_RUNNING;
@@ -184,7 +190,7 @@ bool service_is_host_stopping(struct connection *c)
 	return is_stopping;
 }
 
-struct unit_status service_inspect(struct connection *c, const char *unit)
+struct unit_status service_inspect(struct connection *c, const char *unit, bool is_named)
 {
 	struct unit_status status = {0};
 	char *text;
@@ -192,7 +198,7 @@ struct unit_status service_inspect(struct connection *c, const char *unit)
 	if (unit == NULL)
 		return status;
 	text = systemctl_show(c, unit, properties);
-	status = parse_status(text, unit);
+	status = parse_status(text, unit, is_named);
 	if (status.state >= UNIT_RUNNING && is_wrapper(text)) {
 		struct unit_status part = inspect_listed(c, text, "ConsistsOf", "*.service");
 

@@ -12,7 +12,7 @@ enum unit_state {
 	UNIT_UNKNOWN, /* no unit is configured, or systemd does not respond */
 	UNIT_MISSING,
 	UNIT_MASKED,
-	UNIT_JOB, /* the unit is meant to exit: a timer or a path starts it, or it is a oneshot */
+	UNIT_JOB,     /* the unit is meant to exit, or waits for its path unit */
 	UNIT_RUNNING, /* also if only its socket listens */
 	UNIT_FAILED,
 	UNIT_EXITED,  /* its process exited with status 0, although systemd did not stop the unit */
@@ -33,8 +33,9 @@ struct unit_status {
 	uint64_t stop_us;
 };
 
-/* `unit` may be NULL. The event loop keeps running during the call. */
-struct unit_status service_inspect(struct connection *c, const char *unit);
+/* `unit` may be NULL. `is_named`: the user has said that it is the service. The event loop keeps running during the
+ * call. */
+struct unit_status service_inspect(struct connection *c, const char *unit, bool is_named);
 bool service_is_host_stopping(struct connection *c);
 
 #endif

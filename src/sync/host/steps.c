@@ -163,7 +163,7 @@ static void inspect_unit(struct steps *s)
 	const struct sync_request *r = s->request;
 	const enum unit_state old = s->unit.state;
 
-	s->unit = service_inspect(s->caller->connection, r->service);
+	s->unit = service_inspect(s->caller->connection, r->service, r->must_service_exist);
 	if (s->unit.state == UNIT_MASKED && (r->must_service_exist || s->was_watched))
 		s->unit.state = UNIT_STOPPED;
 	/* In a shutdown, sync's own SIGTERM may come only after the service has ended. */

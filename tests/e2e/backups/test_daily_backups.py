@@ -112,7 +112,7 @@ def check_full_disk(env, a):
         equal(os.listdir(small / "below"), [], "the files on the full disk")
     finally:
         subprocess.run(["umount", small], check=True)
-    says(a.ctl("backups", "now", code=1), "cannot open .*below")
+    says(a.ctl("backups", "now", code=1), "small is not mounted, so backups to .*below would go to the wrong disk")
 
 
 @limit(120)

@@ -173,7 +173,8 @@ def test_commands_show_and_copy_every_key(env):
         equal(ctl(f"extract {env.dir}/backup .raft/keys/%2F"), "root", "a key of a backup")
         for line in f"export {env.dir}/all.tar", f"extract {env.dir}/backup --to {env.dir}/all", f"export {env.dir}/app.tar app":
             ctl(line)
-        ctl("delete --recursive app", "3 keys of etcd's API at or below this path stay")
+        ctl("delete --recursive app", "3 keys of etcd's API at or below this path stay", "nothing was changed", code=1)
+        ctl("delete --recursive app --yes")
         for copy in "all.tar", "all":
             etcd.call("KV/DeleteRange", key=b"\0", range_end=b"\0")
             ctl("delete --recursive registry")
@@ -194,7 +195,7 @@ def test_the_history_has_every_key(env):
         ctl("snapshot create file")
         etcd.put(b"/app/db", b"db")  # moves /app into the new table
         ctl("snapshot create moved")
-        ctl("revert --to file --yes")
+        ctl("revert --to file --force")
         equal((everything(etcd), (m / "app").read_bytes()), ({b"/app": b"beside"}, b"beside"), "keys before the move")
         ctl("revert app --to moved")
         equal(everything(etcd), {b"/app": b"beside", b"/app/db": b"db"}, "keys after the move")
@@ -214,9 +215,9 @@ def test_the_history_has_every_key(env):
         equal([rights(m / path)[0] for path in ("app", "app/db", ".raft/keys/%2Fapp%2F")], [0o700, 0o600, 0o600], "modes")
         equal(sorted(pair(event["kv"]) for event in watch.events(6)[3:]), etcd.get(**prefix(b"/app/")), "the events of the undo")
 
-        ctl("revert --to empty --yes")
+        ctl("revert --to empty --force")
         equal(everything(etcd), {}, "the keys after a revert")
-        ctl("revert --to full")
+        ctl("revert --to full --force")
         (m / "registry/pods/notes.txt").touch()
         equal(everything(etcd), KEYS, "the keys after a second revert")
 

@@ -116,10 +116,11 @@ def test_a_change_meanwhile_fails_unless_it_is_excluded_or_vanishes(env):
 def test_mistakes_change_nothing(env):
     with env.cluster(1) as cluster:
         source, empty = make(env.dir / "src", {"a": "1", "cache/b": "1"}), make(env.dir / "empty", {})
+        other = make(env.dir / "other", {"c": "1"})
         deploy(cluster, source, "app")
-        code, said = on_terminal(cluster, [program("raftctl"), "--cluster", cluster.toml, "deploy", empty, "app"], b"n")
+        code, said = on_terminal(cluster, [program("raftctl"), "--cluster", cluster.toml, "deploy", other, "app"], b"n")
         check(code == 1 and "removes all 2 files" in said, said)
-        refused(cluster, "KEY is empty", empty, "", code=2)
+        refused(cluster, "argument 2 is empty", empty, "", code=2)
         refused(cluster, "needs a directory", empty, "app/a")
         refused(cluster, "No such file", env.dir / "missing", "app")
         refused(cluster, "would not protect app/cache", make(env.dir / "nested", {"app/cache": ""}), "app",

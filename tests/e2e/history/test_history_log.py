@@ -113,7 +113,8 @@ def tree_of(top):
 def on_terminal(cluster, *args):
     master, slave = pty.openpty()
     try:
-        subprocess.run([program("raftctl"), "--cluster", cluster.toml, *args], stdout=slave, timeout=20, check=True)
+        subprocess.run([program("raftctl"), "--cluster", cluster.toml, *args], stdout=slave, timeout=20, check=True,
+                       env=os.environ | {"PAGER": ""})
         return os.read(master, 65536)
     finally:
         os.close(master)
@@ -153,8 +154,11 @@ def test_patch_turns_one_point_into_another(env):
 
     (top / "binary").write_bytes(b"b\0")
     (top / "large").write_bytes(b"x" * (2 << 20))
-    said = text_of(ctl("diff", key, "--from", f"{key}-new", code=1))
-    check("2 -> 2 bytes; the contents are binary" in said and "the contents are not kept" in said and "incomplete" in said, said)
+    said = text_of(ctl("diff", key, "--from", f"{key}-new"))
+    check("2 -> 2 bytes; the contents are binary" in said and "+" + "x" * (2 << 20) in said, said[:1000])
+    (top / "large").write_bytes(b"y" * (2 << 20))
+    said = text_of(ctl("log", f"{key}/large", "-p", code=None))
+    check("the contents are not kept" in said, said[-1000:])
     equal(ctl("get", f"{key}/a b", "--at", f"{key}-old").stdout, b"gone\n", "get --at")
     equal(text_of(ctl("ls", f"{key}/dir", "--at", f"{key}-old")), "sub/\n", "ls --at")
     equal(text_of(ctl("show", f"{key}/dir", "--at", f"{key}-old")), f"{key}/dir/sub/f: 1\n", "show --at")

@@ -164,12 +164,16 @@ def test_lost_contents_give_errors_also_in_open_files(env):
         mount = cluster.mount()
         for name, text in (("large", b"x" * (2 << 20)), ("same", b"y" * (2 << 20)), ("small", b"small")):
             (mount / name).write_bytes(text)
+        cluster.ctl("history", "metadata", "dir", "--create")
+        (mount / "dir/bare").write_text("old")
         cluster.ctl("snapshot", "create", "s")
         (mount / "large").write_text("new")
+        (mount / "dir/bare").write_text("newer")
         old = cluster.mount("old", "at=s,default_permissions")
         for m, top in ((mount, history(mount) / "s"), (old, old.path)):
-            equal((os.stat(top / "large").st_size, opens(top / "large", os.O_RDONLY)), (2 << 20, "ENODATA"), "a changed large file")
-            check_last_error(m, '"large"', "not kept in the history")
+            equal((os.stat(top / "dir/bare").st_size, opens(top / "dir/bare", os.O_RDONLY)), (3, "ENODATA"), "a file without contents")
+            check_last_error(m, '"bare"', "not kept in the history")
+            check((top / "large").read_bytes() == b"x" * (2 << 20), "a large file that has changed differs")
             check((top / "same").read_bytes() == b"y" * (2 << 20), "a large file that has not changed differs")
 
         for m, top in ((mount, history(mount) / "s"), (old, old.path)):

@@ -162,15 +162,23 @@ def check_renames_and_removals(ctl, mount):
     equal(describe(mount / "b")["conf"], before["conf"], "the file after sed -i and undo")
 
 
+def point_before(ctl, command):
+    """Run `command`, and return a point just before it that is no snapshot."""
+    ctl("snapshot create brief")
+    point, = [s["point"] for s in ctl.json("snapshot list")["snapshots"] if s["name"] == "brief"]
+    ctl("snapshot delete brief")
+    ctl(command)
+    return point
+
+
 def check_files_that_cannot_come_back(ctl, mount):
     set_many(ctl, ["c/small", "c/brief"])
     write(mount / "c/large", bytes(2 << 20))
     os.setxattr(mount / "c/brief", "user.raft.ttl", b"1000")
-    ctl("snapshot create full")
-    ctl("delete --recursive c")
-    ctl("revert c --to full", "cannot restore c/large: its old contents were not kept", "--skip-missing", code=1)
+    full = point_before(ctl, "delete --recursive c")
+    ctl(f"revert c --to {full}", "cannot restore c/large: its old contents were not kept", "--skip-missing", code=1)
     check(not (mount / "c").exists(), "nothing was changed")
-    equal(ctl.json("revert c --to full --skip-missing")["skipped"],
+    equal(ctl.json(f"revert c --to {full} --skip-missing")["skipped"],
           [{"key": "c/large", "reason": "not_kept"}, {"key": "c/brief", "reason": "vanishes"}], "the skipped files")
     equal(os.listdir(mount / "c"), ["small"], "the restored files")
 
@@ -295,7 +303,7 @@ def test_a_user_undoes_changes_in_the_own_directory_only(env):
         equal(web("get web/conf"), "web/conf", "the value after the undos")
         web(f"undo {secret}", "no change with this number", code=1)
         web("undo db/password", "the certificate web1 does not have", code=4)
-        web("revert --to start", lacks("web1", "read", ""), code=4)
+        web("revert --to start --force", lacks("web1", "read", ""), code=4)
         admin("revert web --to start", "has access rules", "Nothing was changed", code=1)
         admin("access reset web/new/fixed --yes")
         web("revert web --to start", "remove   web/new/")

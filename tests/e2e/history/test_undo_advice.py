@@ -61,13 +61,13 @@ def test_the_printed_commands_take_back_deployments_with_new_mtimes(env):
 
 def test_revert_asks_before_it_removes_most_files(env):
     with env.cluster(n=1) as cluster:
-        cluster.ctl("set", "old", "1")
+        cluster.ctl("set", "app/old", "1")
         cluster.ctl("snapshot", "create", "start")
-        cluster.ctl("txn", data=b"set app/a 1\nset web/b 2\n")
-        code, said = on_terminal(cluster, b"n", "revert --to start")
-        check(code == 1 and "removes 2 of the 3 files in /" in said, said)
+        cluster.ctl("txn", data=b"set app/a 1\nset app/web/b 2\n")
+        code, said = on_terminal(cluster, b"n", "revert app --to start")
+        check(code == 1 and "removes 2 of the 3 files in app/" in said, said)
         cluster.ctl("get", "app/a")
-        for line, code in ("revert --to start --yes", 1), ("undo / --yes", 0):
+        for line, code in ("revert app --to start --yes", 1), ("undo / --yes", 0):
             equal(on_terminal(cluster, b"n", line)[0], 0, f"the exit code of {line}")
             cluster.ctl("get", "app/a", code=code)
 

@@ -117,6 +117,7 @@ def sanitizer_env(directory, extra=None):
     env = dict(os.environ)
     for name in ("RAFTFS_CLUSTER", "JOURNAL_STREAM"):
         env.pop(name, None)
+    env["PAGER"] = ""
     report = f"log_path={directory}/sanitizer" if directory else "log_path=stderr"
     # AddressSanitizer keeps freed memory in a quarantine, by default 256 MiB. Tests that measure memory would see a leak.
     env["ASAN_OPTIONS"] = ":".join(filter(None, [env.get("ASAN_OPTIONS"), "detect_leaks=1", "exitcode=99", "quarantine_size_mb=16", report]))

@@ -213,7 +213,7 @@ def test_slips_that_would_create_a_stray_key_get_a_warning(env):
         os.chdir(mount / "app")
         try:
             says(cluster.ctl("set", "in/new", "value"), "./in/new")
-            asks(cluster, "revert --to 1s-ago", "the whole tree")
+            says(cluster.ctl("revert", "--to", "1s-ago", code=2), "all files of the cluster")
             os.chdir("in")
             check("./file" in on_terminal(cluster, b"", "set file value")[1], "there is no warning for a key that exists")
         finally:

@@ -124,8 +124,8 @@ undo a b | too many
 undo a//b | 'a//b'
 revert a | --to POINT
 revert a b --to 1 | too many
-revert --to now | in the past
-revert --to 1x | '1x'
+revert a --to now | in the past
+revert a --to 1x | '1x'
 destroy | too few
 destroy a//b | a//b
 destroy -r / | top directory

@@ -117,14 +117,14 @@ def test_unknown_changes_run_the_command(env):
     with env.cluster(1) as c:
         c.ctl("backup", env.dir / "backup")
         set_together(c, "undone")
-        Runner(env, c, "").stop()
+        Runner(env, c, "/").stop()
         c.stop()
         c.data(1).rename(env.dir / "data-old")
         c.ctl("restore", env.dir / "backup", "--id", 1)
         c.start()
         for _ in range(2): # the new log grows beyond the saved position
             set_together(c, "new")
-        r = Runner(env, c, "")
+        r = Runner(env, c, "/")
         equal(r.wait_runs(1), [["/"]], "runs with a state from before the restore")
         r.stop()
         done = c.ctl("watch", "--from", 1, "--count", 1, "--exec", "cat")

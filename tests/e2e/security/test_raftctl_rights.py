@@ -129,7 +129,7 @@ def check_changes_of_rules(admin):
     equal(admin.json("group list"), {"groups": [{"name": "web", "members": ["viewer", "web1"]}]}, "the groups")
     equal(rules(admin.json("access list")), [], "the rules after the group is removed")
     admin("access grant web read top", "top: this path or one of its parents is a file", code=1)
-    contains(text_of(admin.cluster.ctl("access", "revoke", "web", "", code=2)), "the path is empty")
+    contains(text_of(admin.cluster.ctl("access", "revoke", "web", "", code=2)), "argument 3 is empty")
 
 
 def check_refusals(env, admin, web, viewer):

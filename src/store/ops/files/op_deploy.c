@@ -7,6 +7,7 @@
 #include "../../inodes/inode.h"
 #include "../../inodes/quota.h"
 #include "../../keys/naming.h"
+#include "../../keys/path.h"
 #include "../../keys/removal.h"
 #include "../../keys/revisions.h"
 #include "../../lifetime/load.h"
@@ -104,6 +105,18 @@ static void deploy_dir(struct store *s, struct deploying *d, struct store_inode 
 		store_inode_save(s, dir);
 }
 
+/* A merge takes a deployed directory from one side as a whole. The mark does not count as a change of the directory. */
+static void mark_deployed(struct store *s, struct fs_str path)
+{
+	struct store_inode dir;
+
+	if (!store_has(s, FEATURE_DEPLOYED_AT) || store_path_load_any(s, path, &dir) != 0 ||
+	    !S_ISDIR(dir.attr.mode))
+		return;
+	dir.deployed_at = s->pos.index;
+	store_inode_save_quietly(s, &dir);
+}
+
 int store_op_deploy(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct buf bytes = {0};
@@ -120,6 +133,7 @@ int store_op_deploy(struct store *s, const struct fs_op *op, struct fs_result *r
 		store_history_note_move(s);
 		deploy_dir(s, &d, &root, 0);
 		store_removal_end(s, &d.removal);
+		mark_deployed(s, op->deploy.path);
 	}
 	/* Make the history keep the tree before and after a deployment, even if programs change these directories all
 	 * the time: PACE_CALM marks the change as a rare one. From FS_VERSION_0_4 on this has no effect, because the

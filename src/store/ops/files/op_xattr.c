@@ -196,6 +196,8 @@ int store_get_computed_xattr(struct store *s, const struct store_inode *n, struc
 
 	if (fs_str_cmp(name, FS_STR(FS_XATTR_VERSION)) == 0)
 		buf_printf(&s->out, "%" PRIu64, n->attr.version);
+	else if (fs_str_cmp(name, FS_STR(FS_XATTR_DEPLOYED)) == 0 && n->deployed_at != 0)
+		buf_printf(&s->out, "%" PRIu64, n->deployed_at);
 	else if (fs_str_cmp(name, FS_STR(FS_XATTR_AUTHOR)) != 0)
 		return 1;
 	else if (is_readable)

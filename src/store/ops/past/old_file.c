@@ -4,11 +4,16 @@
 #include <errno.h>
 #include <string.h>
 #include "../../inodes/acl.h"
+#include "../../inodes/content.h"
 #include "../../inodes/file.h"
+#include "../../inodes/inode.h"
 #include "../../inodes/xattr.h"
+#include "../../lifetime/inode_free.h"
+#include "../../lifetime/orphan.h"
 #include "../../past/past_rights.h"
 #include "../../past/past_tree.h"
 #include "../../records/notes.h"
+#include "../files/op_files.h"
 
 static void copy_name(struct past_tree *t, const struct store_inode *n, struct store_old_file *old)
 {
@@ -19,6 +24,17 @@ static void copy_name(struct past_tree *t, const struct store_inode *n, struct s
 		return;
 	old->spelling = d.spelling;
 	record_put_table_key(&old->key, &d);
+}
+
+/* Returns -EFBIG if a client can read the file's contents, and otherwise the reason why it cannot. */
+static int judge_large_file(struct past_tree *t, const struct past_inode *file)
+{
+	int rc;
+
+	if (!store_has(t->s, FEATURE_WHOLE_SNAPSHOTS) || file->state == IMAGE_NOT_KEPT)
+		return RFS_ENOTKEPT;
+	rc = store_past_read(t, file, file->n.attr.size, 0, NULL);
+	return rc != 0 ? rc : -EFBIG;
 }
 
 static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_file *old)
@@ -43,7 +59,7 @@ static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_fi
 	if (S_ISREG(old->attr.mode))
 		copy_name(t, &file.n, old);
 	if (old->attr.size > store_past_content_max(t->s, t->point))
-		old->content_err = RFS_ENOTKEPT;
+		old->content_err = judge_large_file(t, &file);
 	else if (S_ISREG(old->attr.mode) || S_ISLNK(old->attr.mode))
 		old->content_err = store_past_read(t, &file, 0, old->attr.size, &old->content);
 	return store_status(t->s);
@@ -131,12 +147,38 @@ bool store_old_file_is_other_key(struct store *s, const struct store_old_file *o
 
 /* ---- writing ---- */
 
+int store_old_file_check_content(struct store *s, const struct store_old_file *old)
+{
+	struct store_inode staged;
+
+	if (old->staged_ino == 0)
+		return old->content_err;
+	if (store_load_staged(s, old->staged_ino, &staged) != 0 ||
+	    staged.attr.size != old->attr.size ||
+	    store_content_tail(s, staged.content) != UINT64_MAX)
+		return RFS_EPRECONDITION;
+	return 0;
+}
+
+static void take_staged(struct store *s, uint64_t ino, struct store_inode *n)
+{
+	struct store_inode staged;
+
+	if (store_inode_read(s, ino, STORE_FAILED, &staged) != 0)
+		return;
+	store_file_take_content(s, n, &staged);
+	store_orphan_forget(s, ino);
+	store_inode_free(s, &staged);
+}
+
 void store_old_file_put_content(struct store *s, const struct store_old_file *old,
                                 struct store_inode *n)
 {
 	if (S_ISLNK(n->attr.mode) && old->content.len > 0) {
 		memcpy(n->data, old->content.data, old->content.len);
 		n->attr.size = old->content.len;
+	} else if (old->staged_ino != 0) {
+		take_staged(s, old->staged_ino, n);
 	} else if (S_ISREG(n->attr.mode)) {
 		store_file_resize(s, n, 0);
 		store_file_write(s, n, 0, old->content.data, old->content.len);

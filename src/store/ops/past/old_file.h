@@ -21,6 +21,7 @@ struct store_old_file {
 	/* The error from reading `content` from the history, or 0. store_old_file_load() succeeds despite this error,
 	 * because the old content is not needed if the current file has the same content. */
 	int content_err;
+	uint64_t staged_ino; /* if content_err is -EFBIG: restore_step.staged_ino */
 };
 
 /* Copy the inode `ino`, as it was at a history point, into `old`. `old` must be all zero, and the caller frees it even
@@ -42,6 +43,8 @@ enum restore_likeness store_old_file_compare(struct store *s, const struct store
  * rename does not preserve whether the key has a leading slash. */
 bool store_old_file_is_other_key(struct store *s, const struct store_old_file *old,
                                  const struct store_inode *n);
+/* Returns why store_old_file_put_content() must not be called, or 0. */
+int store_old_file_check_content(struct store *s, const struct store_old_file *old);
 /* The first function gives `n` the content of the old file. The second gives it the old attributes and extended
  * attributes. `n` must have the same file type as the old file. The caller saves `n`. */
 void store_old_file_put_content(struct store *s, const struct store_old_file *old,

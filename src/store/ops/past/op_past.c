@@ -9,6 +9,7 @@
 #include "../../older/history.h"
 #include "../../past/drop.h"
 #include "../../past/hidden.h"
+#include "../../past/large_files.h"
 #include "../../past/pages.h"
 #include "../../records/authors.h"
 #include "../../records/notes.h"
@@ -21,8 +22,12 @@
 
 static void remove_name(struct store *s, size_t i)
 {
+	struct record_point *p = store_point_at(s, s->points->names[i].point);
+
 	s->points->names[i] = (struct record_point_name){0};
 	store_point_name_save(s, i);
+	if (p != NULL && p->is_whole != 0 && !store_point_has_name(s, p->stamp.index))
+		store_point_set_whole(s, p, false);
 }
 
 static void end_history(struct store *s)
@@ -105,6 +110,8 @@ int store_op_past_name(struct store *s, const struct fs_op *op, struct fs_result
 	*name = (struct record_point_name){res->value, .date_ns = (uint64_t)s->now_ns};
 	memcpy(name->name, op->past.name.p, op->past.name.len);
 	store_point_name_save(s, i);
+	if (store_has(s, FEATURE_WHOLE_SNAPSHOTS))
+		store_point_set_whole(s, store_point_at(s, name->point), true);
 	return 0;
 }
 
@@ -169,7 +176,9 @@ static void put_point(struct store *s, const struct record_point *p,
 	        .stamp = store_stamp_export(s, s->view == NULL ? &p->stamp : &anonymous),
 	        .until_index = p->until_index,
 	        .until_ns = (int64_t)p->until_date_ns,
-	        .bytes = p->bytes};
+	        .bytes = p->bytes,
+	        .large_bytes = p->late_bytes,
+	        .is_whole = p->is_whole != 0};
 
 	if (name != NULL) {
 		out.name = fs_str_of(name->name);

@@ -83,9 +83,13 @@ static int find_name(struct store *s, struct fs_str path, bool exists, struct st
 }
 
 /* Check the quotas for one step. With FEATURE_RESULT_QUOTA, only the cluster's quota is checked here, and
- * check_growth() checks those of directories for all steps together. */
-static int check_quota(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes)
+ * check_growth() checks those of directories for all steps together. The cluster's quota already counts a staged
+ * file. */
+static int check_quota(const struct store *s, const struct store_old_file *old, uint32_t id,
+                       uint64_t inodes, uint64_t bytes)
 {
+	if (old->staged_ino != 0)
+		return 0;
 	return store_quota_check(s, store_has(s, FEATURE_RESULT_QUOTA) ? 0 : id, inodes, bytes);
 }
 
@@ -132,7 +136,7 @@ static int create_in_table(struct store *s, struct restoring *r, const struct lo
 	if (p.slot.full)
 		return -ENOSPC;
 	if ((rc = store_table_load_home(s, path, &home)) != 0 ||
-	    (rc = check_quota(s, home.quota, 1, old->attr.size)) != 0 ||
+	    (rc = check_quota(s, old, home.quota, 1, old->attr.size)) != 0 ||
 	    (rc = copy_file(s, old, &home, &n)) != 0)
 		return rc;
 	store_table_add(s, path, old->spelling, &n);
@@ -145,13 +149,14 @@ static int create_file(struct store *s, struct restoring *r, const struct loaded
 	struct store_inode dir, n;
 	struct store_path p;
 	struct fs_str name;
-	int rc = old->content_err;
+	int rc = store_old_file_check_content(s, old);
 
 	if (rc == 0 && key_table_has_path(step->t.key, &name) && store_paths_table(s) != 0)
 		return create_in_table(s, r, step, name);
 	if (rc != 0 || (rc = find_name(s, step->t.key, false, &p)) != 0 ||
 	    (rc = store_inode_load(s, p.dir, STORE_FAILED, &dir)) != 0 ||
-	    (rc = check_quota(s, dir.quota, 1, S_ISREG(old->attr.mode) ? old->attr.size : 0)) != 0)
+	    (rc = check_quota(s, old, dir.quota, 1,
+	                      S_ISREG(old->attr.mode) ? old->attr.size : 0)) != 0)
 		return rc;
 	if (p.slot.full)
 		return -ENOSPC;
@@ -170,7 +175,7 @@ static int replace_file(struct store *s, const struct loaded_step *step)
 	struct store_inode dir, gone, n;
 	struct store_name name;
 	struct store_path p;
-	int rc = old->content_err;
+	int rc = store_old_file_check_content(s, old);
 
 	if (rc != 0 || (rc = find_name(s, step->t.key, true, &p)) != 0 ||
 	    (rc = store_inode_load_entry(s, &p.slot, &gone)) != 0 ||
@@ -180,7 +185,8 @@ static int replace_file(struct store *s, const struct loaded_step *step)
 	if (!S_ISREG(old->attr.mode) || !S_ISREG(gone.attr.mode) || gone.attr.nlink != 1 ||
 	    p.dir == store_paths_table(s))
 		return -EINVAL;
-	rc = check_quota(s, dir.quota, 0, old->attr.size - min_u64(old->attr.size, gone.attr.size));
+	rc = check_quota(s, old, dir.quota, 0,
+	                 old->attr.size - min_u64(old->attr.size, gone.attr.size));
 	if (rc != 0 || (rc = copy_file(s, old, &dir, &n)) != 0)
 		return rc;
 	name = store_name_at(p.dir, &p.slot, p.name);
@@ -212,7 +218,8 @@ static int update_file(struct store *s, const struct loaded_step *step)
 		const uint64_t more =
 		        old->attr.size > n.attr.size ? old->attr.size - n.attr.size : 0;
 
-		if ((rc = old->content_err) != 0 || (rc = check_quota(s, n.quota, 0, more)) != 0)
+		if ((rc = store_old_file_check_content(s, old)) != 0 ||
+		    (rc = check_quota(s, old, n.quota, 0, more)) != 0)
 			return rc;
 		store_value_begin(s, &n);
 		store_old_file_put_content(s, old, &n);
@@ -374,6 +381,8 @@ static int load_steps(struct store *s, const struct fs_op *op, struct restoring 
 		r->res->value = r->n;
 		if (t.kind == RESTORE_CREATE || t.kind == RESTORE_UPDATE)
 			rc = store_old_file_load(s, t.point, t.old_ino, &step->old);
+		if (step->old.content_err == -EFBIG)
+			step->old.staged_ino = t.staged_ino;
 		if (rc == -EACCES)
 			return store_refuse(
 			        s, (struct access_refusal){ACCESS_READ, .ino = t.old_ino}, r->res);
