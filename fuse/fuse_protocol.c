@@ -40,9 +40,7 @@
 
 /* All other features of FUSE stay off:
  *   - The writeback cache and cached symbolic links would let the kernel answer from old state.
- *   - Asynchronous direct I/O would split requests.
- *   - READDIRPLUS sends attributes with a listing. The kernel would still look up each file,
- *     because the name of a file gets no timeout (core/caches/kernel_cache.h). */
+ *   - Asynchronous direct I/O would split requests. */
 #define FEATURES                                                                                   \
 	(FUSE_ASYNC_READ | FUSE_ATOMIC_O_TRUNC | FUSE_AUTO_INVAL_DATA | FUSE_BIG_WRITES |          \
 	 FUSE_PARALLEL_DIROPS | FUSE_EXPORT_SUPPORT | FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS |        \
@@ -127,10 +125,15 @@ bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t 
 	return head.opcode == FUSE_INIT && head.unique != 0;
 }
 
-static uint64_t choose_features(const struct fuse_protocol *p)
+static uint64_t choose_features(const struct linux_mount *m)
 {
+	const struct fuse_protocol *p = &m->protocol;
 	uint64_t wanted = FEATURES;
 
+	/* A mount keeps its features in a handover. As long as the cluster can return to a release without READDIRPLUS,
+	 * so must the mount. */
+	if (client_protocol_version(m->core.client) >= FS_VERSION_2_0)
+		wanted |= FUSE_DO_READDIRPLUS | FUSE_READDIRPLUS_AUTO;
 	if (p->acl)
 		wanted |= ACL_FEATURES;
 	if (p->idmap)
@@ -153,7 +156,7 @@ static void answer_init(struct linux_mount *m, const struct fuse_in_header *requ
 {
 	struct fuse_protocol *p = &m->protocol;
 	const struct fuse_init_in in = read_init_request(p, request, len);
-	const uint64_t features = choose_features(p);
+	const uint64_t features = choose_features(m);
 	struct fuse_init_out out = {.major = FUSE_KERNEL_VERSION,
 	                            .minor = MINOR_VERSION,
 	                            .max_readahead = in.max_readahead,

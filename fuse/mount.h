@@ -54,6 +54,8 @@
  * caches/: what the kernel caches
  *   write_back.c       writes the changed bytes of mapped pages; clean_pages.c finds them
  *   kernel_cache.c     decides which names and attributes the kernel may keep for a moment
+ *   busy_names.c       finds the names for which that is worth it
+ *   kept_names.c       checks such a name before a file is opened or changed
  *   pages.c            keeps the kernel's pages current
  *   entries.c          replies to lookups; listing.c replies with directory entries
  *   going_back.c       resets the core when the cluster has gone back

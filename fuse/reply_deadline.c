@@ -20,16 +20,28 @@ static uint64_t timer_ms;
 static atomic_bool is_late;
 static const struct iovec *_Atomic unwritten;
 
+static void clear_entry(struct fuse_entry_out *entry)
+{
+	entry->entry_valid = entry->attr_valid = 0;
+	entry->entry_valid_nsec = entry->attr_valid_nsec = 0;
+}
+
+/* `body` is the reply to a GETATTR, a LOOKUP or a READDIRPLUS. */
 static void clear_timeouts(const struct iovec *body)
 {
-	struct fuse_entry_out *entry = body->iov_base;
 	struct fuse_attr_out *attr = body->iov_base;
 
-	if (body->iov_len == sizeof(*entry)) {
-		entry->entry_valid = entry->attr_valid = 0;
-		entry->entry_valid_nsec = entry->attr_valid_nsec = 0;
-	} else {
+	if (body->iov_len == sizeof(*attr)) {
 		attr->attr_valid = attr->attr_valid_nsec = 0;
+	} else if (body->iov_len == sizeof(struct fuse_entry_out)) {
+		clear_entry(body->iov_base);
+	} else {
+		for (size_t at = 0; at < body->iov_len;) {
+			struct fuse_direntplus *d = (void *)((char *)body->iov_base + at);
+
+			clear_entry(&d->entry_out);
+			at += FUSE_DIRENTPLUS_SIZE(d);
+		}
 	}
 }
 

@@ -20,6 +20,7 @@ tests=(
 	test_remount.test_a_remount_with_a_line
 	test_close_write.test_each_close
 	test_kernel_cache.
+	test_name_races.
 	test_handover.test_open_files_directories_and_locks
 	test_handover.test_changes_and_stale_reads
 	test_posix.test_create_and_open_flags

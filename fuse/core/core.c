@@ -46,6 +46,7 @@ const struct fuse_lowlevel_ops mount_operations = {
         .getlk = op_getlk,
         .opendir = op_opendir,
         .readdir = op_readdir,
+        .readdirplus = op_readdir,
         .releasedir = op_releasedir,
         .fallocate = op_fallocate,
         .lseek = op_lseek,

@@ -21,11 +21,17 @@
 #define NEIGHBOURS_MAX      100u
 #define NEIGHBOUR_BYTES_MAX 65536u
 
+struct early_xattrs {
+	struct buf names;  /* the result of LISTXATTR */
+	struct buf values; /* for each name, 4 bytes with the length of its value, and that value */
+};
+
 /* A file that was read from the cluster. */
 struct exported {
 	struct archive_entry *entry;
 	struct cluster_value value;
-	bool is_plain; /* it is known to have no extended attributes and no spelling */
+	bool is_plain; /* it is known to have no spelling, and the extended attributes in `xattrs` */
+	struct early_xattrs xattrs;
 	bool with_privileges;
 	bool is_narrowed; /* see narrow_file() */
 	bool stripped; /* it has lost set-ID bits or file capabilities */
@@ -36,6 +42,7 @@ struct exported {
 struct read_ahead {
 	struct early_file {
 		struct cluster_value value;
+		struct early_xattrs xattrs;
 		bool is_usable;
 	} files[AHEAD_FILES_MAX];
 	size_t n, next;
@@ -62,7 +69,34 @@ static int take_contents(void *early_file, struct cluster_call *call)
 
 static int take_xattr_names(void *early_file, struct cluster_call *call)
 {
-	return note_answer(early_file, call, call->result.err == 0 && call->data.len == 0);
+	struct early_file *f = early_file;
+
+	buf_put(&f->xattrs.names, call->data.data, call->data.len);
+	return note_answer(f, call, call->result.err == 0);
+}
+
+static int take_xattr_value(void *early_file, struct cluster_call *call)
+{
+	struct early_file *f = early_file;
+
+	buf_put_u32(&f->xattrs.values, (uint32_t)call->data.len);
+	buf_put(&f->xattrs.values, call->data.data, call->data.len);
+	return note_answer(f, call, call->result.err == 0);
+}
+
+/* Returns the name at *at, and advances that offset. NULL: there is no further name. */
+static const char *next_xattr_name(const struct early_xattrs *x, size_t *at)
+{
+	const char *name = *at < x->names.len ? (const char *)x->names.data + *at : NULL;
+
+	*at += name != NULL ? strlen(name) + 1 : 0;
+	return name;
+}
+
+static void free_xattrs(struct early_xattrs *x)
+{
+	buf_free(&x->names);
+	buf_free(&x->values);
 }
 
 static int take_spelling(void *early_file, struct cluster_call *call)
@@ -72,8 +106,10 @@ static int take_spelling(void *early_file, struct cluster_call *call)
 
 static void drop_files(struct read_ahead *r)
 {
-	while (r->next < r->n)
-		cluster_value_free(&r->files[r->next++].value);
+	for (; r->next < r->n; r->next++) {
+		cluster_value_free(&r->files[r->next].value);
+		free_xattrs(&r->files[r->next].xattrs);
+	}
 	r->n = r->next = 0;
 }
 
@@ -112,6 +148,23 @@ static void request_neighbours(struct cluster *cluster, const struct tree_level 
 	}
 }
 
+static int read_xattr_values(struct read_ahead *r, struct cluster *cluster)
+{
+	struct pipeline p = {.cluster = cluster};
+
+	for (struct early_file *f = r->files; f < r->files + r->n; f++) {
+		const char *name;
+
+		for (size_t at = 0; (name = next_xattr_name(&f->xattrs, &at)) != NULL;)
+			(void)pipeline_send(&p,
+			                    &(struct fs_op){FS_OP_GETXATTR,
+			                                    .ino = f->value.attr.ino,
+			                                    .xattr.name = fs_str_of(name)},
+			                    take_xattr_value, f);
+	}
+	return pipeline_drain(&p);
+}
+
 /* A file counts only if it is still as its directory has listed it. */
 static int read_files(struct read_ahead *r, struct cluster *cluster, const struct tree_level *level)
 {
@@ -132,13 +185,13 @@ static int read_files(struct read_ahead *r, struct cluster *cluster, const struc
 		(void)pipeline_send(&p, &ops.list, take_xattr_names, f);
 		(void)pipeline_send(&p, &ops.spelling, take_spelling, f);
 	}
-	return pipeline_drain(&p);
+	return pipeline_drain(&p) != 0 ? p.rc : read_xattr_values(r, cluster);
 }
 
-/* Get the current file of a walk. 1: the caller takes `v`, and the file has no extended attributes and no
+/* Get the current file of a walk. 1: `out` has its contents and extended attributes, and the file has no
  * spelling. 0: the caller must read the file itself. Errors: those of cluster_wait() that mean no answer. */
 static int read_ahead_take(struct read_ahead *r, struct cluster *cluster, const struct tree_walk *w,
-                           struct cluster_value *v)
+                           struct exported *out)
 {
 	const struct tree_level *level = &w->levels[w->depth - 1];
 	const struct fs_attr *listed = &level->dir.at[level->next - 1].attr;
@@ -151,10 +204,8 @@ static int read_ahead_take(struct read_ahead *r, struct cluster *cluster, const 
 	    (rc = read_files(r, cluster, level)) != 0)
 		return rc;
 	f = &r->files[r->next++];
-	if (f->is_usable)
-		*v = f->value;
-	else
-		cluster_value_free(&f->value);
+	out->value = f->value;
+	out->xattrs = f->xattrs;
 	return f->is_usable;
 }
 
@@ -189,6 +240,19 @@ static int add_xattr(void *exported, const char *name, const void *value, size_t
 	return 0;
 }
 
+static int add_early_xattrs(struct exported *f)
+{
+	struct reader values = reader_of(f->xattrs.values.data, f->xattrs.values.len);
+	const char *name;
+
+	for (size_t at = 0; (name = next_xattr_name(&f->xattrs, &at)) != NULL;) {
+		const struct fs_str value = fs_str_read(&values, reader_u32(&values));
+
+		(void)add_xattr(f, name, value.p, value.len);
+	}
+	return 0;
+}
+
 static int add_target(struct copying *x, struct exported *f)
 {
 	char target[FS_PATH_BYTES_MAX + 1];
@@ -212,7 +276,6 @@ static void set_path(struct copying *x, struct archive_entry *e)
 	}
 }
 
-/* Create f->entry for the current file, whose attributes are in f->value. */
 /* Give `f` the narrower mode and the owner of `closed`. Its access control list would widen that mode again. */
 static void narrow_file(struct exported *f, const struct fs_attr *closed)
 {
@@ -222,6 +285,7 @@ static void narrow_file(struct exported *f, const struct fs_attr *closed)
 	*a = *closed;
 }
 
+/* Create f->entry for the current file, whose attributes are in f->value. */
 static int describe_file(struct copying *x, struct exported *f)
 {
 	const struct fs_attr *a = &f->value.attr;
@@ -244,7 +308,7 @@ static int describe_file(struct copying *x, struct exported *f)
 	archive_entry_copy_stat(f->entry, &st);
 	set_path(x, f->entry);
 	if (f->is_plain)
-		return 0;
+		return add_early_xattrs(f);
 	rc = S_ISLNK(a->mode)   ? add_target(x, f)
 	     : S_ISREG(a->mode) ? archive_describe_key(x, f->entry, a->ino)
 	                        : 0;
@@ -261,6 +325,7 @@ static void free_exported(struct exported *f)
 {
 	archive_entry_free(f->entry);
 	cluster_value_free(&f->value);
+	free_xattrs(&f->xattrs);
 	*f = (struct exported){0};
 }
 
@@ -297,7 +362,7 @@ static int read_listed(void *reading)
 static int read_file(struct reading *r)
 {
 	struct copying *x = r->x;
-	int rc = read_ahead_take(x->ahead, x->cluster, r->w, &r->f->value);
+	int rc = read_ahead_take(x->ahead, x->cluster, r->w, r->f);
 
 	if (rc == 1 && (x->moment.index == 0 || r->f->value.attr.version <= x->moment.index)) {
 		r->f->is_plain = true;

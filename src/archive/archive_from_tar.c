@@ -256,15 +256,16 @@ static bool is_encoded_duplicate(struct archive_entry *e, const char *name, cons
 
 /* Whether libarchive has read the attribute in its own format, whose name it has already decoded. It then has a second
  * copy, unless the name is too long. */
-static bool is_decoded(struct archive_entry *e, const char *name)
+static bool is_decoded(struct archive_entry *e, const char *name, const void *value, size_t len)
 {
 	const char *other;
-	const void *value;
-	size_t len, n = 0;
+	const void *other_value;
+	size_t other_len, n = 0;
 
 	(void)archive_entry_xattr_reset(e);
-	while (archive_entry_xattr_next(e, &other, &value, &len) == ARCHIVE_OK)
-		n += strcmp(other, name) == 0 || is_encoding_of(other, name);
+	while (archive_entry_xattr_next(e, &other, &other_value, &other_len) == ARCHIVE_OK)
+		n += (strcmp(other, name) == 0 || is_encoding_of(other, name)) &&
+		     other_len == len && (len == 0 || memcmp(value, other_value, len) == 0);
 	return n > 1 || is_long_xattr_name(name);
 }
 
@@ -293,7 +294,7 @@ static void settle_xattr_names(struct archive_entry *e)
 	while (archive_entry_xattr_next(all, &name, &value, &len) == ARCHIVE_OK) {
 		char *real = mem_strdup(name);
 
-		if (!is_decoded(searched, name))
+		if (!is_decoded(searched, name, value, len))
 			decode_gnu_name(real);
 		if (archive_find_xattr(e, real, &ignored) == NULL &&
 		    !is_encoded_duplicate(searched, name, value, len))

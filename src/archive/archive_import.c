@@ -19,6 +19,8 @@
 #include "../model/etcd.h"
 #include "../model/file_step.h"
 
+#define BATCHED_XATTR_BYTES_MAX 4096u /* of one file */
+
 /* A file that is stored after all others: see enum archive_key_kind. */
 struct postponed {
 	struct archive_entry *entry;
@@ -180,11 +182,13 @@ static int set_xattrs(struct importing *im, struct archive_entry *e, uint64_t in
 
 	(void)archive_entry_xattr_reset(e);
 	while (archive_entry_xattr_next(e, &name, &value, &len) == ARCHIVE_OK) {
-		int rc = strcmp(name, FS_XATTR_VERSION) != 0 && !archive_is_key_xattr(name)
-		                 ? xattrs_set(im->x->cluster, ino, name, value, len)
-		                 : 0;
 		struct acl a;
+		int rc = 0;
 
+		if (strcmp(name, FS_XATTR_OWNER) == 0) /* the file would vanish when the import ends */
+			rc = -EPERM;
+		else if (strcmp(name, FS_XATTR_VERSION) != 0 && !archive_is_key_xattr(name))
+			rc = xattrs_set(im->x->cluster, ino, name, value, len);
 		if (rc != 0 && !is_refusal(rc))
 			return rc;
 		if (rc != 0)
@@ -194,7 +198,7 @@ static int set_xattrs(struct importing *im, struct archive_entry *e, uint64_t in
 		if (rc != 0) /* without the list, the mode would let the wrong users in */
 			*mode &= S_IFMT | S_IRWXU;
 		else if (acl_get(&a, value, len) == 0 && a.n > 0)
-			im->x->acls += !acl_set_mode(&a, mode);
+			(void)acl_set_mode(&a, mode);
 		if (im->closes_files)
 			*mode &= archive_entry_mode(e);
 	}
@@ -512,9 +516,17 @@ static int import_step_alone(struct importing *im, const struct file_step *t)
 	                                                    .atime_ns = t->atime_ns,
 	                                                    .mtime_ns = t->mtime_ns});
 	struct archive_entry *e = archive_entry_new();
+	struct reader xattrs = reader_of(t->xattrs.p, t->xattrs.len);
+	struct fs_str name, value;
 	struct buf data = {0};
 	int rc;
 
+	while (file_step_next_xattr(&xattrs, &name, &value)) {
+		char *text = mem_printf("%.*s", (int)name.len, name.p);
+
+		archive_entry_xattr_add_entry(e, text, value.p, value.len);
+		free(text);
+	}
 	buf_clear(&im->x->key);
 	buf_put(&im->x->key, t->key.p, t->key.len);
 	buf_put(&data, t->data.p, t->data.len);
@@ -561,6 +573,53 @@ static int add_to_batch(struct importing *im, const struct file_step *t)
 	return rc;
 }
 
+/* Whether the nodes will certainly accept this extended attribute. Otherwise a file could have its mode without its
+ * access control list for a moment. */
+static bool is_plain_xattr(struct archive_entry *e, struct fs_str name, const void *value,
+                           size_t len)
+{
+	const enum acl_kind kind = acl_kind_of(name);
+	struct acl a;
+
+	if (kind == ACL_NONE)
+		return fs_xattr_name_check(name) == 0 &&
+		       !fs_str_has_prefix(name, FS_STR(FS_XATTR_PREFIX));
+	return acl_get(&a, value, len) == 0 && a.n > 0 && archive_entry_filetype(e) != AE_IFLNK &&
+	       (kind == ACL_ACCESS || archive_entry_filetype(e) == AE_IFDIR);
+}
+
+/* Whether a step can have the extended attributes of `e`. Then `xattrs` has them. */
+static bool read_plain_xattrs(const struct importing *im, struct archive_entry *e,
+                              struct buf *xattrs)
+{
+	const char *name;
+	const void *value;
+	size_t len;
+
+	if (archive_entry_xattr_reset(e) > 0 &&
+	    (im->closes_files || client_protocol_version(im->x->cluster->client) < FS_VERSION_2_0))
+		return false;
+	while (archive_entry_xattr_next(e, &name, &value, &len) == ARCHIVE_OK) {
+		if (xattrs->len + len > BATCHED_XATTR_BYTES_MAX ||
+		    !is_plain_xattr(e, fs_str_of(name), value, len))
+			return false;
+		file_step_put_xattr(xattrs, fs_str_of(name), (struct fs_str){value, (uint32_t)len});
+	}
+	return true;
+}
+
+/* Count the access control list of `e`, if it says more than a mode can. */
+static void count_acl(struct importing *im, struct archive_entry *e)
+{
+	uint32_t mode = 0;
+	size_t len;
+	const void *value = archive_find_xattr(e, ACL_XATTR_ACCESS, &len);
+	struct acl a;
+
+	im->x->acls += value != NULL && acl_get(&a, value, len) == 0 && a.n > 0 &&
+	               !acl_set_mode(&a, &mode);
+}
+
 /* Whether one step can describe `e`. Then `data` has its contents. */
 static bool read_plain(struct importing *im, struct archive_entry *e, int fd, struct buf *data)
 {
@@ -568,7 +627,7 @@ static bool read_plain(struct importing *im, struct archive_entry *e, int fd, st
 	const mode_t type = archive_entry_filetype(e);
 
 	if (im->x->key.len > FS_PATH_BYTES_MAX || archive_key_kind(e) != ARCHIVE_ORDINARY ||
-	    archive_entry_xattr_count(e) > 0 || archive_entry_hardlink(e) != NULL)
+	    archive_entry_hardlink(e) != NULL)
 		return false;
 	if (type == AE_IFLNK) {
 		buf_printf(data, "%s", target != NULL ? target : "");
@@ -579,7 +638,8 @@ static bool read_plain(struct importing *im, struct archive_entry *e, int fd, st
 	        archive_read_file(e, fd, data, &(struct rfs_err){0}) == 0);
 }
 
-static int import_plain(struct importing *im, struct archive_entry *e, const struct buf *data)
+static int import_plain(struct importing *im, struct archive_entry *e, const struct buf *data,
+                        const struct buf *xattrs)
 {
 	const struct fs_op op = setattr_of(im, e, 0);
 	char *key = mem_strdup(archive_key(im->x));
@@ -590,7 +650,8 @@ static int import_plain(struct importing *im, struct archive_entry *e, const str
 	                            .gid = op.attr.gid,
 	                            .atime_ns = op.attr.atime_ns,
 	                            .mtime_ns = op.attr.mtime_ns,
-	                            .data = {(const char *)data->data, (uint32_t)data->len}};
+	                            .data = {(const char *)data->data, (uint32_t)data->len},
+	                            .xattrs = fs_str_of_buf(xattrs)};
 	const int rc = add_to_batch(im, &t);
 
 	if (S_ISDIR(t.mode))
@@ -652,7 +713,7 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 	mode_t type = archive_entry_filetype(e);
 	struct copying *x = im->x;
 	enum archive_key_kind kind;
-	struct buf data = {0};
+	SCOPED(buf_free) struct buf data = {}, xattrs = {};
 	uint64_t linked = 0;
 	int rc = cluster_is_interrupted(im->x->cluster) ? -EINTR : note_top(im, e);
 
@@ -682,12 +743,12 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 	kind = archive_key_kind(e);
 	if (kind == ARCHIVE_TABLE)
 		return 0;
-	if (read_plain(im, e, fd, &data))
-		rc = import_plain(im, e, &data);
+	count_acl(im, e);
+	if (read_plain_xattrs(im, e, &xattrs) && read_plain(im, e, fd, &data))
+		rc = import_plain(im, e, &data, &xattrs);
 	else if ((rc = send_batch(im)) == 0)
 		rc = kind == ARCHIVE_ORDINARY ? import_file(im, e, linked, fd)
 		                              : import_key(im, e, fd);
-	buf_free(&data);
 	return report_outcome(im, rc);
 }
 

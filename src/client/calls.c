@@ -215,6 +215,18 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 	       (lease_answer(&c->lease, op, res) || local_cache_answer(&c->local_cache, op, res));
 }
 
+bool client_find_name(struct client *c, uint64_t object, struct fs_attr *attr)
+{
+	struct cache *cache = c->core.revoked == NULL ? lease_valid_cache(&c->lease) : NULL;
+
+	return cache != NULL && cache_find_entry(cache, object, attr);
+}
+
+bool client_look_up_ahead(struct client *c, const struct fs_op *op, struct fs_result *res)
+{
+	return c->core.revoked == NULL && lease_look_up_ahead(&c->lease, op, res);
+}
+
 bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_result *res)
 {
 	return c->core.revoked == NULL && lease_answer_lapsed(&c->lease, op, res);

@@ -163,8 +163,13 @@ void client_act_for(struct client_req *r, struct fs_caller caller, const char *a
  * client. The answer is as current as the leader's, except with client_opts.read_local.
  * res->data is borrowed until the loop runs again, or this function answers another FS_OP_READ. */
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
-/* The same for a read during an outage. The answer comes from what the cache contained when the leader was lost, so it
- * may be old. Needs client_opts.keeps_lapsed_cache. */
+/* Whether the current cache has the name `object` itself, so that the leader will revoke that name. *attr then gets the
+ * attributes of its file, or the inode number 0 if the name is absent. This does not count as a read. */
+bool client_find_name(struct client *c, uint64_t object, struct fs_attr *attr);
+/* Like client_answer_cached() for a LOOKUP that a program will probably make. It counts only for prefetching. */
+bool client_look_up_ahead(struct client *c, const struct fs_op *op, struct fs_result *res);
+/* Like client_answer_cached(), for a read during an outage. The answer comes from what the cache contained when the
+ * leader was lost, so it may be old. Needs client_opts.keeps_lapsed_cache. */
 bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_result *res);
 /* Whether `op` is a chmod(2) or chown(2) that would succeed now, and alter nothing but the ctime. Then it need not be
  * sent. Returns false if the client does not know. */

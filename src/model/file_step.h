@@ -11,6 +11,8 @@ enum file_step_kind {
 	FILE_STEP_APPEND = 14, /* in FS_OP_STAGE: append `data` to the unnamed file `ino` */
 	FILE_STEP_RIGHTS = 15, /* in FS_OP_DEPLOY: set the permissions, the user and the group */
 	FILE_STEP_REMOVE = 16, /* in FS_OP_DEPLOY: remove a file or a directory */
+	/* In FS_OP_IMPORT, and only on the wire: a FILE_STEP_PUT with `xattrs`. It needs FS_VERSION_2_0. */
+	FILE_STEP_PUT_WITH_XATTRS = 18,
 };
 
 struct file_step {
@@ -25,10 +27,15 @@ struct file_step {
 		 * "a" is the key "/a", and with ETCD_BARE the key "a". */
 		uint64_t spelling;
 	};
-	int64_t mtime_ns;   /* only in FS_OP_IMPORT */
-	uint64_t ino;       /* an unnamed file that FS_OP_STAGE has created */
-	struct fs_str data; /* the contents, or the target of a link */
+	int64_t mtime_ns;     /* only in FS_OP_IMPORT */
+	uint64_t ino;         /* an unnamed file that FS_OP_STAGE has created */
+	struct fs_str data;   /* the contents, or the target of a link */
+	struct fs_str xattrs; /* only in FS_OP_IMPORT: see file_step_put_xattr() */
 };
+
+/* Append an extended attribute to a list for file_step.xattrs, and read the next one. */
+void file_step_put_xattr(struct buf *b, struct fs_str name, struct fs_str value);
+bool file_step_next_xattr(struct reader *r, struct fs_str *name, struct fs_str *value);
 
 void file_step_put(struct buf *b, const struct file_step *step);
 /* Whether `step` still fits into an FS_OP_IMPORT or FS_OP_STAGE that already has the `n` steps in `b`. */

@@ -3,6 +3,7 @@
 
 #include <xxhash.h>
 #include "op_table.h"
+#include "past.h"
 
 /* The two highest bits of an object's number say what kind of object it is. */
 #define KIND_NAME (1ull << 62)
@@ -30,6 +31,16 @@ uint64_t object_of_name(uint64_t dir, struct fs_str name)
 	return KIND_NAME | (XXH64(name.p, name.len, dir) & REST);
 }
 
+bool object_is_name(uint64_t object)
+{
+	return (object & ~REST) == KIND_NAME;
+}
+
+uint64_t object_of_past(void)
+{
+	return KIND_LOCK | LOCK_SHARED_RANGES | LOCK_ALL_RANGES; /* no lock has both bits */
+}
+
 uint64_t object_of_lock(uint64_t ino)
 {
 	return KIND_LOCK | (ino & LOCK_REST);
@@ -52,7 +63,8 @@ uint64_t object_of_all_ranges(uint64_t ino)
 
 bool object_is_of_ranges(uint64_t object)
 {
-	return (object & ~REST) == KIND_LOCK && (object & (LOCK_SHARED_RANGES | LOCK_ALL_RANGES)) != 0;
+	return (object & ~REST) == KIND_LOCK && object != object_of_past() &&
+	       (object & (LOCK_SHARED_RANGES | LOCK_ALL_RANGES)) != 0;
 }
 
 uint64_t object_wanted_by_unlock(const struct fs_op *op)
@@ -85,9 +97,24 @@ bool object_read_is_cacheable(const struct fs_op *op)
 		return false;
 	if (op->kind == FS_OP_LOOKUP)
 		return fs_name_check(op->entry.name) == 0;
-	if (op->kind == FS_OP_GETXATTR)
-		return fs_xattr_name_check(op->xattr.name) == 0;
+	if (op->kind == FS_OP_GETXATTR) /* a deployment marks its directory without changing it */
+		return fs_xattr_name_check(op->xattr.name) == 0 &&
+		       fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_DEPLOYED)) != 0;
 	return op->kind != FS_OP_READ || op->range.size <= FS_READ_BYTES_MAX;
+}
+
+bool object_read_is_of_past(const struct fs_op *op)
+{
+	struct fs_op present;
+
+	if (op->kind == FS_OP_PAST_FIND)
+		return op->flags == 0 && op->past.path.len == 0 && op->past.by != PAST_BY_DATE &&
+		       op->past.from != PAST_NOW;
+	if (op->at == 0 || op->at == PAST_NOW)
+		return false;
+	present = *op;
+	present.at = 0;
+	return object_read_is_cacheable(&present) && !object_read_insists(&present);
 }
 
 bool object_op_is_flock(const struct fs_op *op)
@@ -186,6 +213,25 @@ bool object_entry_next(struct reader *r, struct object_entry *e)
 	e->dir = reader_u64(r);
 	e->name = fs_str_read(r, reader_u16(r));
 	e->contents = fs_str_read(r, reader_u32(r));
+	return !r->bad;
+}
+
+void object_xattrs_put(struct buf *b, const struct object_xattrs *x)
+{
+	buf_put_u64(b, x->ino);
+	buf_put_u32(b, x->names.len);
+	buf_put(b, x->names.p, x->names.len);
+	buf_put_u32(b, x->values.len);
+	buf_put(b, x->values.p, x->values.len);
+}
+
+bool object_xattrs_next(struct reader *r, struct object_xattrs *x)
+{
+	if (reader_left(r) == 0)
+		return false;
+	x->ino = reader_u64(r);
+	x->names = fs_str_read(r, reader_u32(r));
+	x->values = fs_str_read(r, reader_u32(r));
 	return !r->bad;
 }
 

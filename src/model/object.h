@@ -13,6 +13,9 @@ uint64_t object_of_inode(uint64_t ino);
 bool object_is_inode(uint64_t object); /* an inode's object number is its inode number */
 /* Which inode a name refers to, or that the name does not exist. */
 uint64_t object_of_name(uint64_t dir, struct fs_str name);
+bool object_is_name(uint64_t object);
+/* All of the history. It does not change, but parts of it are dropped, destroyed or closed. */
+uint64_t object_of_past(void);
 /* The right to take the flock(2) lock of a file without asking the leader. */
 uint64_t object_of_lock(uint64_t ino);
 uint64_t object_locked_ino(uint64_t object); /* the reverse; 0: the object is of another kind */
@@ -28,6 +31,8 @@ uint64_t object_wanted_by_unlock(const struct fs_op *op);
 /* Whether the result of a read depends only on the inode op->ino, or for a LOOKUP only on the name
  * and on the inode that it refers to. */
 bool object_read_is_cacheable(const struct fs_op *op);
+/* Whether the result of a read depends only on object_of_past(). */
+bool object_read_is_of_past(const struct fs_op *op);
 /* Whether the mount needs the read's inode as an object even while others keep changing it. */
 bool object_read_insists(const struct fs_op *op);
 bool object_op_is_flock(const struct fs_op *op); /* LOCK or UNLOCK of a whole file */
@@ -77,6 +82,19 @@ struct object_entry {
 void object_entry_put(struct buf *b, const struct object_entry *e);
 /* Like object_inode_next(). The strings point into the list. */
 bool object_entry_next(struct reader *r, struct object_entry *e);
+
+/* All extended attributes of an inode that the leader grants. */
+struct object_xattrs {
+	uint64_t ino;
+	struct fs_str names;  /* the result of LISTXATTR */
+	struct fs_str values; /* for each name, 2 bytes with the length of its value, and that value */
+};
+
+void object_xattrs_put(struct buf *b, const struct object_xattrs *x);
+/* Like object_inode_next(). The strings point into the list. */
+bool object_xattrs_next(struct reader *r, struct object_xattrs *x);
+
+#define OBJECT_LISTED_NAMES_MAX 256u /* a larger directory does not come with its listing */
 
 /* Append the complete listing of the directory `dir` to a list. `dirents`: the result of READDIR with the flag NAMES.
  * The list omits the attributes that are 0 there. */

@@ -18,6 +18,7 @@
 #define FS_FILE_BYTES_MAX  (1ull << 40)        /* largest file; above it: -EFBIG */
 #define FS_COPY_BYTES_MAX  (1u << 20)          /* most bytes that one FS_OP_COPY copies */
 #define FS_XATTR_BYTES_MAX 65536u              /* largest value of an extended attribute */
+#define FS_XATTR_PREFIX    "user.raft." /* of the extended attributes that the nodes compute */
 #define FS_XATTR_VERSION   "user.raft.version" /* extended attribute that shows a file's version */
 #define FS_XATTR_DEPLOYED  "user.raft.deployed" /* the log index of the last deployment to a directory */
 #define FS_XATTR_AUTHOR    "user.raft.author" /* who has changed the file last: past_put_author() */

@@ -11,10 +11,10 @@
 /* If a terminal or script makes no change for longer than this, the history counts its next change as a new command and
  * a new job. */
 #define SOURCE_PAUSE_NS 2000000000ll
-/* If a process continues after a pause, its new command has the previous number plus this step. */
+/* If a process begins another command, that has the previous number plus this step. */
 #define SOURCE_RESUME_STEP (1u << 22)
 
-/* Whether two different commands of one job come from one process, and only pauses separate them. */
+/* Whether two different commands of one job come from one process. */
 static inline bool source_is_same_process(uint32_t a, uint32_t b)
 {
 	return a != b && a % SOURCE_RESUME_STEP == b % SOURCE_RESUME_STEP;

@@ -70,6 +70,7 @@ static const struct field request[] = {
 	FIELD(origin.source.user), FIELD_DATA(summary, summary_len),
 	[34] = FIELD(lease.version), FIELD(lease.prefetch.listed_names_max),
 	[36] = FIELD_ARRAY(lease.prefetch.siblings, lease.prefetch.n_siblings, number_fields),
+	[37] = FIELD(lease.caches_past),
 };
 #undef STRUCT
 
@@ -101,7 +102,7 @@ static const struct field reply[] = {
 	[33] = FIELD(grant.pause_ms), FIELD(changed.after),
 	[35] = FIELD_DATA(changed.objects, changed.objects_len), FINGERPRINT_FIELDS(state),
 	[40] = FIELD(grant.previous_version), FIELD_DATA(grant.listings, grant.listings_len),
-	[42] = FIELD(result.attr.acl_limits),
+	[42] = FIELD(result.attr.acl_limits), FIELD_DATA(grant.xattrs, grant.xattrs_len), FIELD(grant.at),
 };
 #undef STRUCT
 

@@ -124,7 +124,8 @@ struct wire_prefetch {
 	uint32_t file_bytes_max; /* also the contents of files up to this size; 0: of none */
 	uint32_t bytes_max;      /* of all contents together */
 	uint32_t listed_names_max; /* also the listings of granted directories, with this many names in all */
-	/* After the last name of `dir`, the batch continues with these directories. */
+	/* After the last name of `dir`, the batch continues with these directories. Without `dir`, they are only
+	 * listed. */
 	uint64_t siblings[WIRE_SIBLINGS_MAX];
 	size_t n_siblings;
 };
@@ -137,6 +138,7 @@ struct wire_lease {
 	uint64_t epoch;   /* the mount has dropped everything that it got in its earlier epochs */
 	uint64_t seen;    /* number of the last grant or revocation that the mount has handled */
 	bool is_valid;    /* the mount had a valid lease when it sent the request */
+	bool caches_past; /* the mount understands wire_grant.at */
 	const void *dropped; /* objects that the mount has evicted by itself, 8 bytes each */
 	uint32_t dropped_len;
 	/* FS_OP_RENEW: the mount's clock, and how well its cache has worked since the last
@@ -163,6 +165,11 @@ struct wire_grant {
 	uint64_t previous_version;
 	const void *listings; /* for wire_prefetch: see object_listing_put() */
 	uint32_t listings_len;
+	const void *xattrs; /* for wire_prefetch: a list of struct object_xattrs */
+	uint32_t xattrs_len;
+	/* Everything above shows this point of the history, and belongs to object_of_past(). PAST_NOW: the result of a
+	 * PAST_FIND does. 0: it shows the present. */
+	uint64_t at;
 };
 
 struct wire_revoke {

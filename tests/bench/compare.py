@@ -4,8 +4,8 @@
 The systems run at once, and take turns after each short slice (slices.py). The machine should be idle.
 The program `etcd` is the first one in PATH.
 Without arguments, this program writes the table into docs/reference/performance.md and README.md, and draws docs/latency.svg.
-With the single argument "mount", "trees", "sync", "etcd", "distance", "gluster" or "everyday", it measures and replaces only
-that group of rows.
+With the single argument "mount", "trees", "sync", "etcd", "distance", "gluster", "everyday" or "neighbours", it measures and
+replaces only that group of rows.
 With other arguments, it only prints. If a measurement fails, it prints the others, and exits with 1.
 The groups "distance", "gluster" and "everyday" need root, and are skipped without it.
 
@@ -29,6 +29,7 @@ import everyday_rows
 import gluster_rows
 import key_rows
 import mount_rows
+import neighbour_rows
 import plot
 import report
 import sync_rows
@@ -40,11 +41,11 @@ from systems import Systems
 
 # A part is a function that takes Systems and yields rows of the table.
 PARTS = {part.__name__: part for part in (*mount_rows.PARTS, *tree_rows.PARTS, *sync_rows.PARTS, *key_rows.PARTS,
-                                          *distance_rows.PARTS, *gluster_rows.PARTS, *everyday_rows.PARTS)}
+                                          *distance_rows.PARTS, *gluster_rows.PARTS, *everyday_rows.PARTS, *neighbour_rows.PARTS)}
 GROUPS = {"mount": [part.__name__ for part in mount_rows.PARTS], "etcd": [part.__name__ for part in key_rows.WITH_ETCD],
           "trees": [part.__name__ for part in tree_rows.PARTS], "sync": [part.__name__ for part in sync_rows.PARTS],
           "distance": [part.__name__ for part in distance_rows.PARTS], "gluster": [part.__name__ for part in gluster_rows.PARTS],
-          "everyday": [part.__name__ for part in everyday_rows.PARTS]}
+          "everyday": [part.__name__ for part in everyday_rows.PARTS], "neighbours": ["neighbours"]}
 NEED_ROOT = "distance", "gluster", "everyday"
 TOLERANCE = 0.25
 

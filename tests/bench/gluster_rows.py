@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kit import HERE, fsbench, harness
 from hosts import Hosts
-from report import Row
+from report import Row, file_system
 from slices import loads_in_turn
 from systems import Systems, scratch
 
@@ -59,12 +59,15 @@ def same_priority() -> Iterator[None]:
 
 def beside_gluster(systems: Systems) -> Iterator[Row]:
     # GlusterFS starts first, because its mount namespace would keep a copy of raftfs's mounts.
-    with same_priority(), systems.rival("GlusterFS", three_replicas()) as gluster, systems.host() as host:
+    with same_priority(), systems.rival("GlusterFS", three_replicas()) as gluster, systems.host() as host, systems.disk() as disk:
         for name, workload, threads in LOADS:
             theirs = gluster and fsbench(gluster.mount, workload, threads, seconds=SLICE_SECONDS, prefix=gluster.inside)
-            a, b = loads_in_turn(fsbench(host.mount, workload, threads, seconds=SLICE_SECONDS), theirs, rounds=15)
+            local = fsbench(disk, workload, seconds=SLICE_SECONDS) if disk and workload == "stat" else None
+            a, b, c = loads_in_turn(fsbench(host.mount, workload, threads, seconds=SLICE_SECONDS), theirs, local, rounds=15)
             yield Row(f"beside GlusterFS: {name}", "/s", a["ops_s"], gluster.name if gluster else "GlusterFS", b.get("ops_s"),
                       headline=name in ("overwrite and fsync", "stat"))
+            if c:
+                yield Row(f"beside GlusterFS: {name}, and the local disk in that run", "/s", a["ops_s"], file_system(), c["ops_s"])
 
 
 PARTS = (beside_gluster,)

@@ -44,7 +44,7 @@ def noise(systems: Systems) -> Iterator[Row]:
 def stat(systems: Systems) -> Iterator[Row]:
     with systems.host() as host, systems.disk() as disk:
         for depth in 1, 3, 8:
-            yield beside_disk(f"mount: stat at depth {depth}", host.mount, disk, "stat", depth=depth)
+            yield beside_disk(f"mount: stat at depth {depth}", host.mount, disk, "stat", depth=depth)._replace(target=Target(least=0.4))
 
 
 def read(systems: Systems) -> Iterator[Row]:
@@ -154,7 +154,7 @@ def warm(argv: list[str | Path], tree: Path) -> Result:
 
 def walk(systems: Systems) -> Iterator[Row]:
     commands: dict[str, list[str | Path]] = {"`grep -r` over this repository": ["grep", "-r", "--exclude-dir=.git", "linearizable", "."],
-                                             "`git status` in it": [*GIT, "status", "--porcelain"]}
+                                             "`git status` in it": [*GIT, "status", "--porcelain"], "`du` of it": ["du", "-s"]}
     with systems.host() as host, scratch() as disk:
         trees = host.mount / "repository", disk / "repository"
         trees[1].mkdir()
@@ -163,7 +163,7 @@ def walk(systems: Systems) -> Iterator[Row]:
             timed([harness.program("raftctl"), "--data-dir", host.data, "import", trees[1], "repository"])
         for name, argv in commands.items():
             a, b = in_each(trees, partial(warm, argv), rounds=9)
-            yield Row(f"mount: {name}, warm", "ms", a["ms"], file_system(), b["ms"], target=Target(most=4))
+            yield Row(f"mount: {name}, warm", "ms", a["ms"], file_system(), b["ms"], target=Target(most=6 if argv[0] == "du" else 4))
 
 
 # One command

@@ -16,7 +16,7 @@ FLEET_BEGIN = "<!-- `make bench-scale` writes from here -->"
 GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "trees": re.compile(r"^\| `raftctl (?!sync)"),
           "sync": re.compile(r"^\| `raftctl sync"),
           "distance": re.compile(r"^\| [\d.]+ ms apart"), "gluster": re.compile(r"^\| beside GlusterFS"),
-          "everyday": re.compile(r"^\| everyday"),
+          "everyday": re.compile(r"^\| everyday"), "neighbours": re.compile(r"^\| [\d,]+ files: "),
           "etcd": re.compile(r"^\| (put(?!.*percentile)|linearizable|list)")}  # finds their lines in a table
 
 

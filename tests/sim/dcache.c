@@ -1,6 +1,7 @@
 /* Simulates how Linux caches the names and attributes of a FUSE mount, and checks that they are never stale. */
 #include "dcache.h"
 
+#include <errno.h>
 #include "../../src/base/check.h"
 #include "../../src/store/store.h"
 #include "loads.h"
@@ -68,7 +69,7 @@ void dcache_take_entry(struct dcache *d, struct dentry *e, const struct fuse_ent
                        uint64_t asked_version)
 {
 	const struct fuse_attr_out attr = {out->attr_valid, out->attr_valid_nsec, 0, out->attr};
-	struct dentry *old = find_inode(d, out->nodeid);
+	struct dentry *old = out->nodeid != 0 ? find_inode(d, out->nodeid) : NULL;
 
 	/* The name now leads to another inode. Move that inode from its old name, because a directory has only one
 	 * name. */
@@ -80,7 +81,8 @@ void dcache_take_entry(struct dcache *d, struct dentry *e, const struct fuse_ent
 		if (old != NULL)
 			*old = (struct dentry){0};
 	}
-	dcache_take_attr(d, &attr, asked_version);
+	if (out->nodeid != 0)
+		dcache_take_attr(d, &attr, asked_version);
 	e->name_until = find_last_tick(d, out->entry_valid, out->entry_valid_nsec);
 }
 
@@ -125,7 +127,7 @@ static void check_name(const struct dcache *d, const struct dentry *e, const cha
 	if (!dcache_is_valid(d, e->name_until))
 		return;
 	res = read_newest(d, &(struct fs_op){FS_OP_LOOKUP, .entry = {d->top.ino, fs_str_of(name)}});
-	if (res.err != 0 || res.attr.ino != e->ino)
+	if (e->ino == 0 ? res.err != -ENOENT : res.err != 0 || res.attr.ino != e->ino)
 		sim_fail(d->host->sim, "the kernel of %s has the old name %s of inode %llu",
 		         d->host->name, name, ull(e->ino));
 }

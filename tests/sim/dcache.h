@@ -13,7 +13,7 @@ extern const char *const dcache_names[DCACHE_NAMES];
 /* A cached name with its inode, or the top directory. `name_until` and `attr_until` are in ticks of the
  * kernel's clock; 0: expired. */
 struct dentry {
-	uint64_t ino; /* 0: the kernel has neither the name nor the inode */
+	uint64_t ino; /* 0: the name is absent, or the kernel does not have it */
 	uint64_t name_until, attr_until;
 	/* The value of the cache's counter dcache.attr_version when these attributes last changed or expired. */
 	uint64_t attr_version;

@@ -99,7 +99,8 @@ static bool depends_on_tree(int code)
 	return code == -ENOENT || code == -EEXIST || code == -ESTALE || code == -ENOTDIR ||
 	       code == -EISDIR || code == -ENOTEMPTY || code == -EINVAL || code == -ELOOP ||
 	       code == -ENODATA || code == -EPERM || code == -EBUSY || code == -EXDEV ||
-	       code == -EMLINK || code == -EFBIG || code == RFS_EPRECONDITION || code == RFS_ENOTKEPT;
+	       code == -EMLINK || code == -EFBIG || code == RFS_EPRECONDITION ||
+	       code == RFS_ENOTKEPT;
 }
 
 void mount_check_random_change(const struct sim_host *h, int result, uint64_t timeout_ms)

@@ -136,7 +136,8 @@ static void read_something(struct sim *s, struct sim_user *u)
 	struct fs_op **op = &PICK(s, u->reads);
 	struct fs_result res;
 
-	if (*op == NULL || !u->caches || !object_read_is_cacheable(*op) ||
+	if (*op == NULL || !u->caches ||
+	    !(object_read_is_cacheable(*op) || object_read_is_of_past(*op)) ||
 	    rng_permille(&s->rng, 300)) {
 		const struct fs_op next = user_choose_op(s, u->at, false);
 
@@ -150,7 +151,7 @@ static void read_something(struct sim *s, struct sim_user *u)
 		return;
 	}
 	s->totals.cached++;
-	if (res.has_attr)
+	if (res.has_attr && (*op)->at == 0)
 		check_chmod(s, u, &res.attr);
 }
 

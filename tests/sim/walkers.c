@@ -233,7 +233,7 @@ static void start_call(void *ctx)
 		send_request(t, FUSE_GETATTR, FS_ROOT_INO);
 	else if (!dcache_is_valid(d, e->name_until))
 		send_request(t, FUSE_LOOKUP, 0);
-	else if (!dcache_is_valid(d, e->attr_until))
+	else if (e->ino != 0 && !dcache_is_valid(d, e->attr_until))
 		send_request(t, FUSE_GETATTR, e->ino);
 	else {
 		s->totals.kernel_cached++;

@@ -183,7 +183,8 @@ static void check_limit(const struct viewer *w, const struct fs_attr *attr)
 static void check_granted_inode(const struct viewer *w, const struct object_inode *n)
 {
 	check_file(w, n->attr.ino, ACCESS_STAT);
-	check_limit(w, &n->attr);
+	if (!(w->point != 0 && EXCUSED(RIGHTS_IN_THE_PAST)))
+		check_limit(w, &n->attr);
 	if (n->entries != UINT64_MAX)
 		check_file(w, n->attr.ino, ACCESS_READ);
 }
@@ -201,6 +202,7 @@ static void check_grant(const struct viewer *w, const struct fs_op *op, const st
 		check_markers(w, e.name);
 		check_markers(w, e.contents);
 	}
+	check_markers(w, (struct fs_str){g->xattrs, g->xattrs_len});
 	if (g->result && op->kind == FS_OP_UNLOCK)
 		check_file(w, op->ino, ACCESS_WRITE);
 }
@@ -232,13 +234,13 @@ void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_
 {
 	const struct fs_result *res = &reply->result;
 	const struct fs_str bytes = {res->data, res->data_len};
-	const struct viewer granted = view_now(v, user, "a grant");
+	struct viewer granted = view_now(v, user, "a grant");
 	struct viewer w = res->index == 0
 	                          ? view_now(v, user, fs_op_name(op->kind))
 	                          : view_at(v, user, fs_op_name(op->kind),
 	                                    res->index - fs_op_is_write(op->kind), res->index);
 
-	w.point = op->at;
+	w.point = granted.point = op->at;
 	w.sent = op->kind == FS_OP_ETCD_CHANGE ? (struct fs_str){op->etcd.steps, op->etcd.steps_len}
 	                                       : FS_STR("");
 	if (res->err == -EACCES)

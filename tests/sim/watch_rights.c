@@ -340,6 +340,33 @@ static bool is_same_result(const struct fs_result *cached, const struct fs_resul
 	       (truth->data_len == 0 || memcmp(cached->data, truth->data, truth->data_len) == 0);
 }
 
+/* A listing of the past may end with an entry that only has a cookie. That depends on the names of the present. */
+static void drop_cookie_entry(struct fs_result *res)
+{
+	struct reader r = reader_of(res->data, res->data_len);
+	size_t left = reader_left(&r);
+	struct fs_dirent d;
+
+	while (fs_dirent_next(&r, &d) && d.attr.ino != 0)
+		left = reader_left(&r);
+	res->data_len -= (uint32_t)left;
+}
+
+/* The history can lose a version with a change of the present. A cache may still have it. A page of a listing
+ * ends where the node has done enough work. */
+static bool is_same_past(const struct fs_op *op, struct fs_result *cached, struct fs_result *truth)
+{
+	if (op->kind == FS_OP_READDIR && cached->err == 0 && truth->err == 0) {
+		drop_cookie_entry(cached);
+		drop_cookie_entry(truth);
+		if (cached->value == 0 && cached->data_len < truth->data_len)
+			truth->data_len = cached->data_len;
+		if (truth->value == 0 && truth->data_len < cached->data_len)
+			cached->data_len = truth->data_len;
+	}
+	return truth->err == RFS_ENOTKEPT || is_same_result(cached, truth);
+}
+
 /* Check each answer in the user's cache against the reference store (sim.newest). That store has every acknowledged
  * change of rights, because it applies an entry as soon as any node does. */
 void watch_rights_cache(void *user)
@@ -352,20 +379,23 @@ void watch_rights_cache(void *user)
 	for (unsigned i = 0; i < USER_READS && u->caches && is_user(u->host); i++) {
 		const struct fs_op *op = u->reads[i];
 
-		if (op == NULL || !client_answer_cached(u->host->client, op, &cached))
+		/* A point that was found may since have got a successor, which the result names. */
+		if (op == NULL || op->kind == FS_OP_PAST_FIND ||
+		    !client_answer_cached(u->host->client, op, &cached))
 			continue;
 		rfs_check(store_read_as(s->newest, (struct fs_caller){u->host->id, true}, op,
 		                        &truth, NULL) == 0);
 		is_forbidden =
 		        model_judge(past_newest(&s->users->history), u->at, op) == MODEL_FORBIDDEN;
-		if (is_forbidden || !is_same_result(&cached, &truth))
+		if (is_forbidden || !(op->at != 0 ? is_same_past(op, &cached, &truth)
+		                                  : is_same_result(&cached, &truth)))
 			sim_fail(s,
 			         "the cache of %s answers %d to a %s of inode %llu, name '%.*s', "
-			         "which is %s",
+			         "at point %llu, which is %s; the store gives %d",
 			         model_subjects[u->at], cached.err, fs_op_name(op->kind),
 			         ull(op->ino + op->entry.parent), (int)op->entry.name.len,
-			         op->entry.name.len > 0 ? op->entry.name.p : "",
-			         is_forbidden ? "forbidden" : "outdated");
+			         op->entry.name.len > 0 ? op->entry.name.p : "", ull(op->at),
+			         is_forbidden ? "forbidden" : "outdated", truth.err);
 	}
 }
 

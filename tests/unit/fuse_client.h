@@ -125,6 +125,16 @@ bool client_is_in_crowd(const struct client *c)
 	return false;
 }
 
+bool client_find_name(struct client *, uint64_t, struct fs_attr *)
+{
+	return false;
+}
+
+bool client_look_up_ahead(struct client *, const struct fs_op *, struct fs_result *)
+{
+	return false;
+}
+
 bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_result *res)
 {
 	(void)c;

@@ -1,9 +1,9 @@
-/* Tests the listings that come with a reply (src/replica/leases/listings.h), what a cache answers from them
+/* Tests the listings that come with a reply (src/replica/leases/attachments.h), what a cache answers from them
  * (src/client/caches/whole_listing.h), and the choice of siblings for a batch (siblings.h). */
 #include "../../src/client/caches/cache.h"
 #include "../../src/client/caches/siblings.h"
 #include "../../src/model/key_table.h"
-#include "../../src/replica/leases/listings.h"
+#include "../../src/replica/leases/attachments.h"
 #include "../../src/store/footprint.h"
 #include "rights_kit.h"
 
@@ -20,7 +20,8 @@ static uint64_t top, dirs[DIRS];
 /* Grant the directory with at most `names_max` listed names. Returns whether its listing has come. */
 static bool grant_directory(uint64_t ino, uint32_t names_max)
 {
-	struct buf inodes = {0}, listings = {0};
+	struct attachments attachments = {};
+	struct buf inodes = {0};
 	struct wire_grant grant = {0};
 	struct object_inode n;
 
@@ -28,11 +29,11 @@ static bool grant_directory(uint64_t ino, uint32_t names_max)
 	object_inode_put(&inodes, &n);
 	grant.inodes = inodes.data;
 	grant.inodes_len = (uint32_t)inodes.len;
-	listings_add(k.s, as.caller, names_max, &listings, &grant);
+	attachments_add(k.s, as.caller, names_max, 0, &attachments, &grant);
 	cache_add_inode(cache, &n);
 	cache_add_listings(cache, reader_of(grant.listings, grant.listings_len));
 	buf_free(&inodes);
-	buf_free(&listings);
+	attachments_free(&attachments);
 	return grant.listings_len > 0;
 }
 

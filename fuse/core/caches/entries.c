@@ -2,6 +2,7 @@
 #include "entries.h"
 
 #include <errno.h>
+#include "kept_names.h"
 #include "kernel_cache.h"
 #include "../locks/truncation.h"
 #include "../open_files/past_inodes.h"
@@ -30,6 +31,17 @@ bool entries_lookup_is_current(const struct mount *m, const struct last_lookup *
 	return mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
 }
 
+void entries_note_lookup(struct mount *m, pid_t pid, const struct fs_attr *attr)
+{
+	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] =
+	        (struct last_lookup){pid, attr->ino, mount_now_ms(m), .attr = *attr};
+}
+
+void entries_forget_lookup(struct mount *m, pid_t pid)
+{
+	m->lookups[(unsigned)pid % MOUNT_LOOKUPS].ino = 0;
+}
+
 static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
                               struct kernel_timeouts timeouts)
 {
@@ -44,8 +56,7 @@ static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
 		request_reply_code(r, EOVERFLOW);
 		return;
 	}
-	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] =
-	        (struct last_lookup){pid, attr->ino, mount_now_ms(m), *attr, .is_removed = false};
+	entries_note_lookup(m, pid, attr);
 	truncation_show(m, &shown);
 	if (i != NULL)
 		i->kernel_size = shown.size;
@@ -59,6 +70,9 @@ static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
 		k->point = r->args.op.at;
 		k->past_base = r->args.past_base;
 	}
+	if (timeouts.name_s > 0)
+		kept_names_note(m, attr->ino, r->parent,
+		                kernel_cache_name_of(m, r->parent, fs_str_of(r->name)));
 	if (r->name[0] != '\0')
 		inode_add_name(&m->inodes, attr, r->parent, fs_str_of(r->name));
 }
@@ -71,6 +85,23 @@ void entries_reply(struct request *r, const struct fs_attr *attr)
 void entries_reply_lookup(struct request *r, const struct fs_attr *attr)
 {
 	reply_timed_entry(r, attr, kernel_cache_choose(r, attr));
+}
+
+void entries_reply_absent(struct request *r)
+{
+	const struct kernel_timeouts timeouts = kernel_cache_choose(r, NULL);
+	struct request_args again = r->args;
+
+	if (timeouts.needs_grant) {
+		again.op.entry.name = fs_str_of(r->name);
+		again.skips_cache = true;
+		request_start(r->mount, request_take(r), &again);
+	} else if (timeouts.name_s > 0) {
+		(void)send_reply_entry(request_take(r), &(struct fuse_entry_param){
+		                                                .entry_timeout = timeouts.name_s});
+	} else {
+		request_reply_code(r, ENOENT);
+	}
 }
 
 void entries_done(struct request *r, const struct fs_result *res)

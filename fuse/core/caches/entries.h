@@ -10,7 +10,11 @@ void entries_reply(struct request *r, const struct fs_attr *attr);
 void entries_done(struct request *r, const struct fs_result *res);
 /* Reply to an ordinary lookup, and let the kernel cache the entry if kernel_cache_choose() allows that. */
 void entries_reply_lookup(struct request *r, const struct fs_attr *attr);
+/* The same for a lookup that has found no such name. */
+void entries_reply_absent(struct request *r);
 
+void entries_note_lookup(struct mount *m, pid_t pid, const struct fs_attr *attr);
+void entries_forget_lookup(struct mount *m, pid_t pid);
 /* Returns the latest lookup of thread `pid` if that lookup found `ino`, and otherwise NULL. */
 const struct last_lookup *entries_last_lookup(const struct mount *m, pid_t pid, uint64_t ino);
 /* Thread `pid` has opened the inode. */

@@ -5,6 +5,8 @@
 #include <linux/fuse.h>
 #include <stdlib.h>
 #include <utlist.h>
+#include "busy_names.h"
+#include "kept_names.h"
 #include "../locks/truncation.h"
 #include "../open_files/handle.h"
 #include "../open_files/sized_reads.h"
@@ -16,10 +18,6 @@
 /* Before the mount confirms a revocation to the leader, it may have to wait until a thread has processed a cacheable
  * reply. It does not wait for a reply of this age or older, because the leader has stopped waiting by then. */
 #define REPLY_AGE_MS_MAX 1200u
-/* The kernel may cache the name of a directory only after this many lookups in quick succession, during which the
- * directory has not changed. Caching rarely used names is not worth it, because a rename or removal must wait until the
- * cached name has expired. */
-#define BUSY_LOOKUPS 4u
 
 struct timed_object {
 	uint64_t object;
@@ -75,23 +73,32 @@ static void add_object(struct kernel_cache *c, uint64_t object, uint64_t until_m
 	HASH_ADD(hh, c->objects, object, sizeof(o->object), o);
 }
 
+static bool lists_object(const struct timed_reply *t, uint64_t object)
+{
+	for (size_t at = 0; at < t->listed.len; at += sizeof(object))
+		if (object == OBJECT_ALL || get_le64(t->listed.data + at) == object)
+			return true;
+	return false;
+}
+
 /* A reply counts even before its thread is known to have processed it. */
-static bool may_be_cached(const struct mount *m, uint64_t inode)
+bool kernel_cache_may_have(const struct mount *m, uint64_t object)
 {
 	const struct kernel_cache *c = &m->kernel_cache;
-	const struct timed_object *o = find_object(c, inode);
+	const struct timed_object *o = find_object(c, object);
 
 	if (o != NULL && o->until_ms > kernel_now_ms(m))
 		return true;
-	for (size_t i = 0; i < KERNEL_CACHE_THREADS; i++)
-		if (c->replies[i].inode == inode)
+	for (const struct timed_reply *t = c->replies; t < c->replies + KERNEL_CACHE_THREADS; t++)
+		if (t->tid != 0 &&
+		    (t->inode == object || t->name == object || lists_object(t, object)))
 			return true;
 	return false;
 }
 
 void kernel_cache_note_open(struct mount *m, const struct file *f, const struct fs_attr *attr)
 {
-	if (!may_be_cached(m, object_of_inode(view_cluster_ino(&m->view, attr->ino))))
+	if (!kernel_cache_may_have(m, object_of_inode(view_cluster_ino(&m->view, attr->ino))))
 		return;
 	if (truncation_is_pending(f->inode) || !sized_reads_note_open(m, f, attr))
 		(void)m->shell->kernel.expire_attributes(m, attr->ino);
@@ -102,6 +109,12 @@ void kernel_cache_note_open(struct mount *m, const struct file *f, const struct 
 static struct timed_reply *reply_slot(struct kernel_cache *c, pid_t tid)
 {
 	return &c->replies[(unsigned)tid % KERNEL_CACHE_THREADS];
+}
+
+static void clear_reply(struct timed_reply *t)
+{
+	buf_free(&t->listed);
+	*t = (struct timed_reply){};
 }
 
 static void note_handled(struct mount *m, struct timed_reply *t)
@@ -116,9 +129,11 @@ static void note_handled(struct mount *m, struct timed_reply *t)
 		add_object(c, t->inode, c->until_ms);
 	if (t->name != 0)
 		add_object(c, t->name, c->until_ms);
+	for (size_t at = 0; at < t->listed.len; at += sizeof(uint64_t))
+		add_object(c, get_le64(t->listed.data + at), c->until_ms);
 	if (t->is_dropped)
 		c->hold_until_ms = c->until_ms;
-	*t = (struct timed_reply){0};
+	clear_reply(t);
 }
 
 void kernel_cache_note_request(struct mount *m, pid_t tid)
@@ -136,7 +151,7 @@ static void check_if_handled(struct mount *m, struct timed_reply *t)
 	const uint64_t age_ms = mount_now_ms(m) - t->at_ms;
 
 	if (age_ms >= REPLY_AGE_MS_MAX)
-		*t = (struct timed_reply){0};
+		clear_reply(t);
 	else if (age_ms >= CHECK_EVERY_MS &&
 	         m->shell->processes->has_handled_reply(m, t->tid, &t->cpu_ns))
 		note_handled(m, t);
@@ -180,12 +195,13 @@ static bool includes(uint64_t dropped, uint64_t object)
  * the revocation:
  *   - If the kernel already has the inode, expire its attributes. The kernel then ignores those of earlier replies.
  *   - For a name, or an inode that the kernel will only create from this reply, there is nothing to expire. Delay the
- *     confirmation until the reply's timeout has passed. */
+ *     confirmation until the reply's timeout has passed. Do the same for the objects of a listing. */
 static void drop_from_reply(struct mount *m, struct timed_reply *t, uint64_t object)
 {
 	if (includes(object, t->inode) && expire_attributes(m, t->inode))
 		t->inode = 0;
-	if ((!includes(object, t->inode) && !includes(object, t->name)) ||
+	if ((!includes(object, t->inode) && !includes(object, t->name) &&
+	     !lists_object(t, object)) ||
 	    mount_now_ms(m) - t->at_ms >= REPLY_AGE_MS_MAX)
 		return;
 	t->is_dropped = true;
@@ -197,12 +213,17 @@ void kernel_cache_drop(struct mount *m, uint64_t object)
 	struct kernel_cache *c = &m->kernel_cache;
 	struct timed_object *o;
 
+	if (object_is_name(object)) {
+		busy_names_note_change(m);
+		if (kernel_cache_may_have(m, object))
+			busy_names_rest(m, object);
+	}
 	if (c->objects != NULL)
 		free_expired(c, kernel_now_ms(m));
 	while ((o = object == OBJECT_ALL ? c->objects : find_object(c, object)) != NULL)
 		drop_object(m, o);
 	for (struct timed_reply *t = c->replies; t < c->replies + KERNEL_CACHE_THREADS; t++)
-		if (includes(object, t->inode) || includes(object, t->name))
+		if (t->tid != 0)
 			drop_from_reply(m, t, object);
 }
 
@@ -228,48 +249,38 @@ void kernel_cache_check(struct mount *m)
 
 /* ---- choosing timeouts ---- */
 
-/* Count a lookup of the directory. Returns whether it has had BUSY_LOOKUPS lookups in quick succession. */
-static bool is_busy(struct mount *m, const struct fs_attr *attr, uint64_t now_ms)
+uint64_t kernel_cache_name_of(const struct mount *m, uint64_t dir, struct fs_str name)
 {
-	struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, attr->ino);
-	struct recent_lookups *recent;
-
-	if (k == NULL)
-		return false;
-	recent = &k->recent;
-	if (recent->version != attr->version || now_ms > recent->until_ms)
-		*recent = (struct recent_lookups){.version = attr->version};
-	recent->n++;
-	recent->until_ms = now_ms + (recent->n < BUSY_LOOKUPS ? KERNEL_CACHE_MS : lifetime_ms(m));
-	return recent->n >= BUSY_LOOKUPS;
+	return object_of_name(view_cluster_ino(&m->view, dir), name);
 }
 
-void kernel_cache_note_move(struct mount *m)
+static uint64_t name_of_request(const struct request *r)
 {
-	m->kernel_cache.moved_until_ms = mount_now_ms(m) + KERNEL_CACHE_MARGIN_MS;
+	return kernel_cache_name_of(r->mount, r->parent, fs_str_of(r->name));
 }
 
-/* Whether this mount is renaming a directory, or has done so a moment ago. No name may be cached during that time.
- * Otherwise a lookup could find the old name again before the kernel has processed the rename. The kernel would then
- * move that cache entry, with its timeout, to the new name. */
-static bool may_move_directory(const struct mount *m, uint64_t now_ms)
+void kernel_cache_note_rename(const struct request *r)
+{
+	struct mount *m = r->mount;
+
+	if (r->args.moves_directory)
+		m->kernel_cache.moved_until_ms = mount_now_ms(m) + KERNEL_CACHE_MARGIN_MS;
+	else
+		busy_names_rest(m, name_of_request(r));
+}
+
+/* Whether this mount is renaming `name` or a directory, or has done so a moment ago. The name may not be cached during
+ * that time. Otherwise a lookup could find the old name again before the kernel has processed the rename. The kernel
+ * would then move that cache entry, with its timeout, to the new name. */
+static bool may_be_moving(const struct mount *m, uint64_t name, uint64_t now_ms)
 {
 	const struct request *r;
 
 	DL_FOREACH (m->requests, r)
-		if (r->args.moves_directory)
+		if (r->args.moves_directory ||
+		    (r->args.op.kind == FS_OP_RENAME && name_of_request(r) == name))
 			return true;
 	return now_ms < m->kernel_cache.moved_until_ms;
-}
-
-/* Whether the kernel may cache the name that `r` has looked up. It never caches the name of a file. It may not cache
- * the name of a directory in two cases:
- *   - With -o notify. Each lookup of the helper process that raises inotify events must reach the mount.
- *   - If the mount's certificate may not list the directory. op_opendir() learns that from the preceding lookup. */
-static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
-{
-	return r->args.op.kind == FS_OP_LOOKUP && S_ISDIR(attr->mode) &&
-	       !r->mount->options->notify && !ops_lacks_level(attr, ACCESS_PASS);
 }
 
 /* Whether the mount may report different sizes for the same version of the file. The size can depend on a pending
@@ -303,15 +314,28 @@ static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 	       !sized_reads_await_fstat(m, inode_find(&m->inodes, attr->ino));
 }
 
-/* Whether `r` is a LOOKUP or GETATTR of the kernel that the mount has just answered from its own cache. A SETATTR does
- * not count, even if the mount answers it like a GETATTR. The kernel always uses the attributes in a SETATTR reply, so
- * the mount could not invalidate them in time. */
+/* Whether the kernel may cache the object `name`, which leads to `attr`. It may not in these cases:
+ *   - The mount's certificate may not list the directory. op_opendir() learns that from the preceding lookup.
+ *   - The file vanishes with its last descriptor. A lookup must wait for that removal (owned.h).
+ *   - The kernel may not cache the file's attributes, so each call needs a request anyway. */
+static bool may_keep_name(struct mount *m, uint64_t name, const struct fs_attr *attr)
+{
+	if (S_ISDIR(attr->mode))
+		return !ops_lacks_level(attr, ACCESS_PASS);
+	return attr->owner == 0 && may_keep_attributes(m, attr) &&
+	       kept_names_allow(m, attr->ino, name);
+}
+
+/* Whether `r` is a LOOKUP, GETATTR or READDIRPLUS of the kernel that the mount has just answered from its own cache. A
+ * SETATTR does not count, even if the mount answers it like a GETATTR. The kernel always uses the attributes in a
+ * SETATTR reply, so the mount could not invalidate them in time. */
 static bool is_cached_read(const struct request *r)
 {
 	const struct kernel_messages *all = &r->mount->messages;
 
-	return r->source == SOURCE_CACHE && r->unique == all->current &&
-	       (all->opcode == FUSE_LOOKUP || all->opcode == FUSE_GETATTR);
+	return r->source == SOURCE_CACHE && r->unique == all->current && r->args.op.at == 0 &&
+	       (all->opcode == FUSE_LOOKUP || all->opcode == FUSE_GETATTR ||
+	        all->opcode == FUSE_READDIRPLUS);
 }
 
 static bool may_send_timed_reply(const struct request *r, uint64_t now_ms, uint64_t lease_ms)
@@ -327,26 +351,87 @@ static bool may_send_timed_reply(const struct request *r, uint64_t now_ms, uint6
 	return t->tid == 0 && m->kernel_cache.hold_until_ms == 0;
 }
 
+/* Returns false if the reply must have no timeouts. */
+static bool add_reply(struct mount *m, const struct timed_reply *t, uint64_t lease_ms)
+{
+	if (!m->shell->kernel.set_reply_deadline(m, lease_ms - KERNEL_CACHE_MARGIN_MS))
+		return false;
+	rfs_check(t->tid != 0 && reply_slot(&m->kernel_cache, t->tid)->tid == 0);
+	*reply_slot(&m->kernel_cache, t->tid) = *t;
+	return true;
+}
+
+/* Returns the object of the name that `r` has looked up, if the kernel should cache it. Otherwise 0. With -o notify, each
+ * lookup of the process that raises inotify events must reach the mount. */
+static uint64_t choose_name(const struct request *r, const struct fs_attr *attr, uint64_t now_ms)
+{
+	struct mount *m = r->mount;
+	uint64_t name;
+
+	if (r->args.op.kind != FS_OP_LOOKUP || m->options->notify)
+		return 0;
+	name = name_of_request(r);
+	if (!busy_names_note_lookup(m, name, attr) || may_be_moving(m, name, now_ms))
+		return 0;
+	return attr == NULL || may_keep_name(m, name, attr) ? name : 0;
+}
+
 struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct fs_attr *attr)
 {
 	struct mount *m = r->mount;
 	const uint64_t lease_ms = client_lease_until_ms(m->client);
-	const double timeout_s = KERNEL_CACHE_MS / 1000.0;
 	struct timed_reply t = {.tid = r->caller, .at_ms = mount_now_ms(m)};
 
 	rfs_check(r->req != NULL);
 	if (!may_send_timed_reply(r, t.at_ms, lease_ms))
 		return (struct kernel_timeouts){0};
-	if (may_keep_name(r, attr) && is_busy(m, attr, t.at_ms) && !may_move_directory(m, t.at_ms))
-		t.name = object_of_name(view_cluster_ino(&m->view, r->parent), fs_str_of(r->name));
-	if (may_keep_attributes(m, attr))
+	t.name = choose_name(r, attr, t.at_ms);
+	if (attr == NULL && t.name != 0 &&
+	    !client_find_name(m->client, t.name, &(struct fs_attr){}))
+		return (struct kernel_timeouts){.needs_grant = true};
+	if (attr != NULL && may_keep_attributes(m, attr))
 		t.inode = object_of_inode(view_cluster_ino(&m->view, attr->ino));
-	if ((t.name == 0 && t.inode == 0) ||
-	    !m->shell->kernel.set_reply_deadline(m, lease_ms - KERNEL_CACHE_MARGIN_MS))
+	if ((t.name == 0 && t.inode == 0) || !add_reply(m, &t, lease_ms))
 		return (struct kernel_timeouts){0};
-	rfs_check(t.tid != 0 && reply_slot(&m->kernel_cache, t.tid)->tid == 0);
-	*reply_slot(&m->kernel_cache, t.tid) = t;
-	return (struct kernel_timeouts){t.name != 0 ? timeout_s : 0, t.inode != 0 ? timeout_s : 0};
+	return (struct kernel_timeouts){.name_s = t.name != 0 ? KERNEL_CACHE_S : 0,
+	                                .attr_s = t.inode != 0 ? KERNEL_CACHE_S : 0};
+}
+
+bool kernel_cache_begin_listing(const struct request *r)
+{
+	struct mount *m = r->mount;
+	const uint64_t lease_ms = client_lease_until_ms(m->client);
+	const struct timed_reply t = {.tid = r->caller, .at_ms = mount_now_ms(m)};
+
+	return may_send_timed_reply(r, t.at_ms, lease_ms) && !m->options->notify &&
+	       busy_names_note_listing(m) && add_reply(m, &t, lease_ms);
+}
+
+bool kernel_cache_add_listed(const struct request *r, const struct fs_dirent *d,
+                             struct fs_attr *attr)
+{
+	struct mount *m = r->mount;
+	struct timed_reply *t = reply_slot(&m->kernel_cache, r->caller);
+	const uint64_t name = kernel_cache_name_of(m, r->args.op.ino, d->name);
+	const struct fs_op lookup = {
+	        FS_OP_LOOKUP, .entry = {view_cluster_ino(&m->view, r->args.op.ino), d->name}};
+	struct fs_result res;
+
+	rfs_check(t->tid == r->caller);
+	if (!client_look_up_ahead(m->client, &lookup, &res) || res.err != 0)
+		return false;
+	*attr = res.attr;
+	view_attr(&m->view, attr);
+	attr->ino = kernel_inodes_number(&m->kernel_inodes, attr->ino);
+	/* The size of an open file needs more care (truncation.h), and so does a directory after a rollback. */
+	if (inode_find(&m->inodes, attr->ino) != NULL ||
+	    (S_ISDIR(attr->mode) && m->kernel_inodes.n_losses > 0) ||
+	    !may_keep_attributes(m, attr) || !may_keep_name(m, name, attr) ||
+	    busy_names_is_resting(m, name) || may_be_moving(m, name, t->at_ms))
+		return false;
+	buf_put_u64(&t->listed, name);
+	buf_put_u64(&t->listed, object_of_inode(res.attr.ino));
+	return true;
 }
 
 /* ---- startup and shutdown ---- */
@@ -363,6 +448,8 @@ void kernel_cache_start(struct mount *m)
 
 void kernel_cache_free(struct mount *m)
 {
+	for (size_t i = 0; i < KERNEL_CACHE_THREADS; i++)
+		clear_reply(&m->kernel_cache.replies[i]);
 	free_expired(&m->kernel_cache, UINT64_MAX);
 	rfs_check(m->kernel_cache.objects == NULL);
 }

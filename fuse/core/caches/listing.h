@@ -1,8 +1,9 @@
-/* Builds the reply to a READDIR request, in the kernel's format. */
+/* Builds the reply to a READDIR or READDIRPLUS request, in the kernel's format. */
 #ifndef RFS_FUSE_LISTING_H
 #define RFS_FUSE_LISTING_H
 
 #include "../state/fuse_api.h"
+#include "../../../src/base/buf.h"
 #include "../../../src/model/op.h"
 
 /* The directory offsets at which a listing continues after "." and after "..". */
@@ -13,6 +14,10 @@ struct listing {
 	fuse_req_t req;
 	char *out;
 	size_t size, used;
+	bool is_plus; /* the request is a READDIRPLUS */
+	/* The request, if its entries may have attributes and timeouts (kernel_cache.h); otherwise NULL. */
+	const struct request *timed;
+	struct buf timed_entries; /* these entries: a list of struct fs_dirent */
 	/* The value that is added to the inode numbers in a directory below .raft/history (past_inodes.h). It is 0 for
 	 * a directory outside the history. */
 	uint64_t past_base;
@@ -20,6 +25,12 @@ struct listing {
 	 * array. If it is NULL, the kernel gets the cookies themselves. */
 	struct buf *cookies;
 };
+
+/* Begin a reply of at most `size` bytes. */
+struct listing listing_begin(fuse_req_t req, size_t size);
+/* Send it as the reply for the directory `ino`. */
+void listing_send(struct listing *l, uint64_t ino);
+void listing_free(struct listing *l);
 
 /* The first function adds "." and "..", unless `offset` is past them. The second adds the entry `d`.
  * Both return false if the reply is full. */

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <utlist.h>
 #include "event_list.h"
+#include "../caches/listing.h"
 #include "../open_files/handle.h"
 #include "keys_dir.h"
 #include "../open_files/requester.h"
@@ -136,24 +137,20 @@ void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 	(void)send_reply_attr(req, &st, 0.0);
 }
 
-/* List .raft/. The offsets of ".", ".." and the files are 0, 1, 2 and so on. */
 void virtual_readdir(struct mount *m, fuse_req_t req, size_t size, off_t off)
 {
-	char out[4096];
-	size_t used = 0, room = size < sizeof(out) ? size : sizeof(out);
+	SCOPED(buf_free) struct buf entries = {};
 
-	for (off_t i = off; i >= 0 && i < VIRTUAL_FILES + 2; i++) {
-		const char *name = i == 0 ? "." : i == 1 ? ".." : file_names[i - 2];
+	for (size_t i = 0; i < VIRTUAL_FILES; i++) {
 		struct stat st;
-		size_t n;
 
-		fill_stat(m, &st, i < 2 ? VIRTUAL_DIR : file_ino((size_t)i - 2));
-		n = fuse_add_direntry(req, out + used, room - used, name, &st, i + 1);
-		if (n > room - used)
-			break;
-		used += n;
+		fill_stat(m, &st, file_ino(i));
+		fs_dirent_put(&entries,
+		              &(struct fs_dirent){.cookie = COOKIE_DOTDOT + 1 + i,
+		                                  .attr = {.ino = file_ino(i), .mode = st.st_mode},
+		                                  .name = fs_str_of(file_names[i])});
 	}
-	(void)send_reply_buf(req, out, used);
+	listing_reply(req, VIRTUAL_DIR, &entries, size, (uint64_t)off);
 }
 
 /* ---- open and read ---- */

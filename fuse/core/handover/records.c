@@ -109,8 +109,15 @@ static const struct field removed_file_list[] = {
 
 #define STRUCT saved_kernel_inode
 static const struct field kernel_inode_list[] = {
-        [1] = FIELD(k.ino),   [2] = FIELD(k.n_lookups), [3] = FIELD(k.opened_without_name),
-        [4] = FIELD(k.point), [5] = FIELD(k.past_base), [6] = FIELD(k.is_lost),
+        [1] = FIELD(k.ino),
+        [2] = FIELD(k.n_lookups),
+        [3] = FIELD(k.opened_without_name),
+        [4] = FIELD(k.point),
+        [5] = FIELD(k.past_base),
+        [6] = FIELD(k.is_lost),
+        [7] = FIELD(k.kept_name.dir),
+        [8] = FIELD(k.kept_name.object),
+        [9] = FIELD(k.kept_name.at_ms),
         ATTR_FIELDS(dir),
 };
 #undef STRUCT

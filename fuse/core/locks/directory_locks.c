@@ -205,6 +205,12 @@ static bool is_within(const struct mount *m, uint64_t ino, uint64_t top)
 	return ino == top;
 }
 
+/* The directory in which the program of `r` has used a name; 0: none. */
+static uint64_t parent_of(const struct request *r)
+{
+	return r->parent != 0 ? r->parent : r->args.found_in;
+}
+
 /* A lookup matters only in the directory itself, because each path into the tree passes it. */
 static bool depends_on_lock(const struct request *r, const struct open_directory *d)
 {
@@ -212,7 +218,7 @@ static bool depends_on_lock(const struct request *r, const struct open_directory
 	const struct file *f = r->args.file;
 
 	if (!r->is_change)
-		return r->parent == d->ino && acts_for(m, r->caller, &d->holder, d->ino);
+		return parent_of(r) == d->ino && acts_for(m, r->caller, &d->holder, d->ino);
 	if (!is_within(m, r->parent != 0 ? r->parent : r->args.op.ino, d->ino) &&
 	    !is_within(m, r->args.op.entry.new_parent, d->ino))
 		return false;
@@ -258,7 +264,7 @@ static bool uses_files(const struct request *r)
 {
 	if (r->own)
 		return r->args.kind == REQUEST_TRUNCATION;
-	return r->is_change ? !fs_op_has(r->args.op.kind, FS_SETS_LOCK) : r->parent != 0;
+	return r->is_change ? !fs_op_has(r->args.op.kind, FS_SETS_LOCK) : parent_of(r) != 0;
 }
 
 /* The directory in which `r` uses a name or changes a file; 0: none is known. */
@@ -266,8 +272,8 @@ static uint64_t directory_of(const struct request *r)
 {
 	const struct known_name *n;
 
-	if (r->parent != 0)
-		return r->parent;
+	if (parent_of(r) != 0)
+		return parent_of(r);
 	n = inode_latest_name(&r->mount->inodes, r->args.op.ino);
 	return n != NULL ? n->parent : 0;
 }

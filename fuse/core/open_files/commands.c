@@ -274,6 +274,19 @@ static void mark_renamed(struct mount *m, uint32_t old_command, uint32_t command
 		                      object_of_name(op->entry.parent, op->entry.name)));
 }
 
+/* The number for a further command of a process, or 0 if that needs a new one. The series of numbers must end before it
+ * repeats itself. */
+static uint32_t continue_number(const struct mount *m, const struct command_thread *t,
+                                uint32_t number)
+{
+	const uint32_t next = number + SOURCE_RESUME_STEP;
+
+	return t->is_worker || next / SOURCE_RESUME_STEP ==
+	                               m->commands.last_number / SOURCE_RESUME_STEP
+	               ? 0
+	               : next;
+}
+
 static struct command_ref choose_command(struct mount *m, const struct command_thread *t,
                                          const struct fs_op *op)
 {
@@ -282,10 +295,9 @@ static struct command_ref choose_command(struct mount *m, const struct command_t
 	const uint64_t now = mount_now_ms(m);
 	const uint32_t old_number = c->number;
 
-	if (c->number != 0 && now - c->last_ms >= PAUSE_MS)
-		c->number = t->is_worker ? 0 : c->number + SOURCE_RESUME_STEP;
-	else if (c->number != 0 && !t->has_passes && begins_second_version(m, c->number, op))
-		c->number = 0;
+	if (c->number != 0 && (now - c->last_ms >= PAUSE_MS ||
+	                       (!t->has_passes && begins_second_version(m, c->number, op))))
+		c->number = continue_number(m, t, c->number);
 	if (c->number == 0)
 		c->number = new_number(m);
 	if (op->kind == FS_OP_RENAME)

@@ -11,8 +11,8 @@
  * file again, renaming another file over it, or removing it. Removing a temporary file begins no command. The five
  * programs above work in several passes, so only a pause ends their commands.
  *
- * The number of a command that follows a pause shows which one it continues (model/source.h). So `raftctl undo` notices
- * the earlier parts of a slow program such as `rm -i`.
+ * The number of an owner's next command shows which one it continues (model/source.h). So `raftctl undo` notices the
+ * earlier parts of a program such as `rm -i`.
  *
  * All changes through an open file belong to the command that opened it, until a pause of 60 s.
  *

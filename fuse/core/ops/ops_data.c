@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "../open_files/commands.h"
 #include "../caches/entries.h"
+#include "../caches/kept_names.h"
 #include "../caches/kernel_cache.h"
 #include "../requests/acknowledged.h"
 #include "../requests/failures.h"
@@ -84,6 +85,24 @@ static void open_checked_done(struct request *r, const struct fs_result *res)
 	}
 }
 
+/* The kernel may have taken the file's name from its cache, or the call has used no name of this mount. */
+static void open_kept_done(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	const struct kept_name *name = kept_names_find(m, r->caller, r->args.ino);
+
+	if (name != NULL && kept_names_doubt(m, r->caller, r->args.ino, name)) {
+		request_reply_code(r, ESTALE);
+		return;
+	}
+	if (name != NULL && !file_is_gone(m, &res->attr) && kernel_cache_may_have(m, name->object))
+		entries_note_lookup(m, r->caller, &res->attr);
+	else if (file_is_gone(m, &res->attr) &&
+	         entries_last_lookup(m, r->caller, r->args.ino) != NULL)
+		entries_forget_lookup(m, r->caller); /* a repeated call must not fail with ESTALE again */
+	open_checked_done(r, res);
+}
+
 /* A truncation needs the attributes at the time of open(2). */
 static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
 {
@@ -120,14 +139,19 @@ static void refuse_open(fuse_req_t req, uint64_t ino)
 static void open_file(struct mount *m, fuse_req_t req, struct request_args a)
 {
 	const struct last_lookup *l = entries_last_lookup(m, fuse_req_ctx(req)->pid, a.ino);
+	const struct kept_name *name = kept_names_find(m, fuse_req_ctx(req)->pid, a.ino);
 
-	if (is_good_for_open(m, l, a.open_flags))
+	if (name != NULL) {
+		a.found_in = name->dir;
+		a.done = open_kept_done;
+	}
+	if (name == NULL && is_good_for_open(m, l, a.open_flags))
 		reply_with_handle(m, req, &l->attr, a.open_flags);
 	else
 		request_start(m, req, &a);
 }
 
-/* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
+/* An open(2) by name sends no request if the kernel has just looked the name up. By a file
  * handle, or through /proc/PID/fd, the kernel can open a cached inode that does not exist any more.
  * So the mount first checks that the inode exists. It also asks again before it refuses to open a
  * file for writing, because the lookup may be older than a grant. */

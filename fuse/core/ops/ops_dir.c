@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../caches/entries.h"
+#include "../caches/kernel_cache.h"
 #include "../requests/failures.h"
 #include "../open_files/handle.h"
 #include "../dot_raft/keys_dir.h"
@@ -29,6 +30,7 @@
 #define DIRENT_BYTES     24u
 #define OUR_DIRENT_BYTES (8u + FS_ATTR_BYTES + 2u)
 #define ANSWER_BYTES_MAX (1u << 20)
+#define PLUS_BYTES_MIN   4096u
 
 /* The reports of `raftctl sync` can be opened by name, but `rsync --delete` and `rm -r` must not find them. */
 static bool is_boards(const struct mount *m, uint64_t parent, struct fs_str name)
@@ -66,26 +68,31 @@ static void start_listing(struct mount *m, fuse_req_t req, struct file *dir, uin
 
 static void listing_done(struct request *r, const struct fs_result *res)
 {
-	struct listing l = {.req = r->req, .size = r->args.size, .past_base = r->args.past_base};
+	SCOPED(listing_free) struct listing l = listing_begin(r->req, r->args.size);
 	uint64_t ino = r->args.op.ino, last = r->args.offset;
 	struct file *dir = r->args.file;
 	const uint64_t shown = dir->lists_keys ? KEYS_DIR : ino;
 	bool all = false;
 
-	l.out = mem_alloc(l.size);
+	l.past_base = r->args.past_base;
+	/* The dots ensure that this result becomes the reply. */
+	if (l.is_plus && last == 0 && l.size >= PLUS_BYTES_MIN && !dir->lists_keys &&
+	    kernel_cache_begin_listing(r))
+		l.timed = r;
 	l.cookies = r->mount->view.has_32_bits ? &dir->text : NULL;
 	if (listing_add_dots(&l, shown, last))
 		all = listing_add_all(&l, shown, res->data, res->data_len, &last);
 	if (all && res->value == 1 && l.used > 0)
 		dir->end_offset = last > COOKIE_DOTDOT ? last : COOKIE_DOTDOT;
 	/* If all these entries are hidden, request more: an empty reply would end the listing. */
-	if (l.used == 0 && last > r->args.offset)
+	if (l.used == 0 && last > r->args.offset) {
 		start_listing(r->mount, request_take(r), dir, ino, l.size, last);
-	else if (l.used == 0 && res->data_len > 0)
+	} else if (l.used == 0 && res->data_len > 0) {
 		request_reply_code(r, EINVAL); /* the buffer is too small for one directory entry */
-	else
-		(void)send_reply_buf(request_take(r), l.out, l.used);
-	free(l.out);
+	} else {
+		l.req = request_take(r);
+		listing_send(&l, ino);
+	}
 }
 
 /* How many bytes of entries to request from the cluster for a reply of about `size` bytes. */

@@ -7,6 +7,7 @@
 #include "../../../src/model/object.h"
 #include "../caches/entries.h"
 #include "../open_files/handle.h"
+#include "../caches/kept_names.h"
 #include "../caches/kernel_cache.h"
 #include "../dot_raft/keys_dir.h"
 #include "../state/last_error.h"
@@ -65,7 +66,7 @@ static bool keep_name(struct request *r)
 	if (k != NULL && k->dir != NULL) {
 		timeouts_note_answer(r, k->ino);
 		entries_reply(r, k->dir);
-		m->lookups[(unsigned)r->caller % MOUNT_LOOKUPS].ino = 0; /* it is not current */
+		entries_forget_lookup(m, r->caller); /* it is not current */
 		return true;
 	}
 	if (!m->shell->kernel.has_submounts(m, r->parent, r->name))
@@ -99,7 +100,10 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	} else {
 		if (drops_name)
 			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));
-		request_reply_code(r, reply_errno(res->err, false));
+		if (res->err == -ENOENT)
+			entries_reply_absent(r);
+		else
+			request_reply_code(r, reply_errno(res->err, false));
 	}
 }
 
@@ -379,7 +383,7 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	};
 	int rc;
 
-	if (past_refuse_change(req, ino))
+	if (past_refuse_change(req, ino) || kept_names_refuse_change(req, ino))
 		return;
 	if (virtual_is(ino)) {
 		(void)send_reply_err(req, EACCES);

@@ -9,6 +9,7 @@
 #include "../open_files/commands.h"
 #include "../caches/entries.h"
 #include "../open_files/handle.h"
+#include "../caches/kept_names.h"
 #include "../caches/kernel_cache.h"
 #include "../dot_raft/keys_dir.h"
 #include "../open_files/owned.h"
@@ -186,7 +187,8 @@ void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name
 	        .done = link_done,
 	};
 
-	if (refuse_name(req, parent, name, EEXIST) || past_refuse_change(req, ino))
+	if (refuse_name(req, parent, name, EEXIST) || past_refuse_change(req, ino) ||
+	    kept_names_refuse_change(req, ino))
 		return;
 	if (virtual_is(ino))
 		(void)send_reply_err(req, EPERM);
@@ -224,8 +226,8 @@ static void depend_on_locks(struct mount *m, struct request_args *a, fuse_ino_t 
 static void name_removed_done(struct request *r, const struct fs_result *res)
 {
 	(void)res;
-	if (r->args.moves_directory)
-		kernel_cache_note_move(r->mount);
+	if (r->args.op.kind == FS_OP_RENAME)
+		kernel_cache_note_rename(r);
 	inode_remove_name(&r->mount->inodes, r->parent, fs_str_of(r->name));
 	request_reply_code(r, 0);
 }

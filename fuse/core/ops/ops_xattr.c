@@ -21,6 +21,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/xattr.h>
+#include "../caches/kept_names.h"
 #include "../../../src/base/text.h"
 #include "../open_files/owned.h"
 #include "../open_files/past_inodes.h"
@@ -88,7 +89,8 @@ void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *v
 	        .ino = ino,
 	};
 
-	if (past_refuse_change(req, ino) || refuse_xattr(req, ino, name, EACCES))
+	if (past_refuse_change(req, ino) || refuse_xattr(req, ino, name, EACCES) ||
+	    kept_names_refuse_change(req, ino))
 		return;
 	if (size > FS_XATTR_BYTES_MAX)
 		(void)send_reply_err(req, E2BIG);
@@ -106,7 +108,8 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 	        .ino = ino,
 	};
 
-	if (!past_refuse_change(req, ino) && !refuse_xattr(req, ino, name, EACCES))
+	if (!past_refuse_change(req, ino) && !refuse_xattr(req, ino, name, EACCES) &&
+	    !kept_names_refuse_change(req, ino))
 		request_start(mount_of(req), req, &a);
 }
 

@@ -30,8 +30,7 @@ static inline uint64_t without_alias(uint64_t ino)
 	return (ino & (VIRTUAL_BIT | PAST_BIT)) != 0 ? ino : ino & ~ALIAS_BITS;
 }
 
-/* Counts the recent lookups of a directory during which it has not changed. The kernel may cache only names that are
- * looked up often (kernel_cache.c). */
+/* Counts the recent lookups of a name during which its inode has not changed (busy_names.h). */
 struct recent_lookups {
 	uint64_t n, version, until_ms;
 };
@@ -51,6 +50,10 @@ struct kernel_inode {
 	 * number (past_inodes.h). Both are 0 for a current file. */
 	uint64_t point, past_base;
 	struct recent_lookups recent;
+	/* For a file: the name that the kernel was last allowed to cache (kept_names.h). */
+	struct kept_name {
+		uint64_t dir, object, at_ms; /* object 0: none */
+	} kept_name;
 	UT_hash_handle hh;
 };
 

@@ -126,6 +126,7 @@ struct timed_reply {
 	pid_t tid;            /* 0: the slot is free */
 	bool is_dropped;      /* the client's confirmation waits until the reply has expired */
 	uint64_t inode, name; /* the objects that have a timeout, or 0 */
+	struct buf listed;    /* those of a listing, 8 bytes each */
 	uint64_t at_ms;
 	uint64_t cpu_ns; /* for mount_processes.has_handled_reply() */
 };
@@ -137,6 +138,15 @@ struct kernel_cache {
 	uint64_t tick_ms;       /* 0: the kernel may cache nothing */
 	uint64_t until_ms;      /* when the last of `objects` expires */
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
+};
+
+/* See busy_names.h. Both tables are indexed by the object of a name. A collision only costs requests. */
+#define ABSENT_NAMES  256u
+#define RESTING_NAMES 1024u
+struct busy_names {
+	struct recent_lookups absent[ABSENT_NAMES];
+	uint64_t rests_until_ms[RESTING_NAMES];
+	struct recent_lookups walk; /* of different files */
 };
 
 /* See locks/truncation.h. */
@@ -232,6 +242,7 @@ struct mount {
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */
 	struct mount_pages pages;
 	struct kernel_cache kernel_cache;
+	struct busy_names busy_names;
 	struct past_walks walks;
 	struct commands commands;
 

@@ -52,9 +52,11 @@ struct request_args {
 	/* The operation to send. FS_OP_NONE: only wait for other requests. Names and data are
 	 * borrowed during request_start(). */
 	struct fs_op op;
-	request_done done;     /* sends the reply after success; NULL: reply without data */
-	bool handles_errors;   /* `done` is also called if the request has failed */
-	bool moves_directory;  /* a rename that may concern a directory; see kernel_cache.c */
+	request_done done;    /* sends the reply after success; NULL: reply without data */
+	bool handles_errors;  /* `done` is also called if the request has failed */
+	bool moves_directory; /* a rename that may concern a directory; see kernel_cache.c */
+	/* The kernel has found the inode in this directory without a LOOKUP; 0: it has not. */
+	uint64_t found_in;
 	bool skips_cache;      /* the answer must come from a node */
 	bool is_acknowledged;  /* see requests/acknowledged.h */
 	bool awaits_pages;     /* wait until the pages that a lock needs are written and removed */

@@ -9,7 +9,6 @@
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../model/key_table.h"
 #include "../../model/op_table.h"
 #include "whole_listing.h"
 
@@ -405,6 +404,42 @@ void cache_add_listings(struct cache *c, struct reader listings)
 	evict_down_to(c, c->bytes_max);
 }
 
+/* Take the first name from the result of a LISTXATTR. */
+static bool next_xattr_name(struct fs_str *names, struct fs_str *name)
+{
+	if (names->len == 0)
+		return false;
+	*name = (struct fs_str){names->p, (uint32_t)strnlen(names->p, names->len)};
+	names->p += min_u64(name->len + 1, names->len);
+	names->len -= (uint32_t)min_u64(name->len + 1, names->len);
+	return true;
+}
+
+static void add_text(struct cache *c, const struct fs_op *op, struct fs_str text)
+{
+	add_answer(c, use_entry(c, object_of_inode(op->ino)), question_of(op),
+	           &(struct fs_result){.data = text.p, .data_len = text.len}, 0);
+}
+
+void cache_add_xattrs(struct cache *c, struct reader xattrs)
+{
+	struct object_xattrs x;
+
+	while (object_xattrs_next(&xattrs, &x)) {
+		struct reader values = reader_of(x.values.p, x.values.len);
+		struct fs_op get = {FS_OP_GETXATTR, .ino = x.ino};
+
+		add_text(c, &(struct fs_op){FS_OP_LISTXATTR, .ino = x.ino}, x.names);
+		while (next_xattr_name(&x.names, &get.xattr.name)) {
+			const struct fs_str value = fs_str_read(&values, reader_u16(&values));
+
+			if (!values.bad)
+				add_text(c, &get, value);
+		}
+	}
+	evict_down_to(c, c->bytes_max);
+}
+
 /* ---- answering ---- */
 
 static const struct entry *use_inode(struct cache *c, uint64_t ino)
@@ -437,6 +472,11 @@ bool cache_has_all_names(struct cache *c, uint64_t dir)
 	       e->inode.entries == (count != NULL ? count->n : 0);
 }
 
+bool cache_has_listing(struct cache *c, uint64_t dir)
+{
+	return find_answer(use_inode(c, dir), WHOLE_LISTING) != NULL;
+}
+
 static bool listing_lacks_name(struct cache *c, uint64_t dir, struct fs_str name)
 {
 	const struct entry *e = use_inode(c, dir);
@@ -461,6 +501,21 @@ uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name)
 	const struct answer *a = find_lookup(c, dir, name);
 
 	return a != NULL ? a->value : 0;
+}
+
+bool cache_find_entry(struct cache *c, uint64_t object, struct fs_attr *attr)
+{
+	const struct entry *name = use_entry(c, object), *file;
+
+	if (name == NULL || name->n_answers != 1)
+		return false;
+	*attr = (struct fs_attr){};
+	if (name->answers->err != 0)
+		return true;
+	if ((file = use_inode(c, name->answers->value)) == NULL)
+		return false;
+	*attr = file->inode.attr;
+	return true;
 }
 
 uint64_t cache_find_right(struct cache *c, uint64_t right)
@@ -490,6 +545,26 @@ static bool answer_range(struct cache *c, const struct entry *e, const struct fs
 static bool is_file_without_holes(const struct fs_attr *attr)
 {
 	return S_ISREG(attr->mode) && attr->blocks * 512 >= attr->size;
+}
+
+/* The kernel reads security.capability before each write, and each write drops the cached answers. So the inode's flag
+ * must be enough. */
+static bool lacks_xattr(const struct entry *e, struct fs_str wanted)
+{
+	const struct answer *list = find_answer(e, (struct question){.kind = FS_OP_LISTXATTR});
+	struct fs_str names, name;
+
+	if (!e->inode.has_xattrs && (fs_str_cmp(wanted, FS_STR(FS_XATTR_OWNER)) == 0 ||
+	                             fs_str_cmp(wanted, FS_STR(FS_XATTR_TTL)) == 0))
+		return true;
+	if (fs_str_has_prefix(wanted, FS_STR(FS_XATTR_PREFIX)))
+		return false;
+	if (list == NULL || list->err != 0)
+		return !e->inode.has_xattrs;
+	for (names = (struct fs_str){list->bytes, list->data_len}; next_xattr_name(&names, &name);)
+		if (fs_str_cmp(name, wanted) == 0)
+			return false;
+	return true;
 }
 
 static bool answer_error(struct fs_result *res, int err)
@@ -532,13 +607,7 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 	}
 	if (op->kind == FS_OP_LISTXATTR && !e->inode.has_xattrs)
 		return true;
-	/* The kernel reads security.capability before each write, and each write drops the cached
-	 * answers. So answer from the inode's flag has_xattrs. */
-	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&
-	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_VERSION)) != 0 &&
-	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_AUTHOR)) != 0 &&
-	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_DEPLOYED)) != 0 &&
-	    !key_table_has_xattr(op->xattr.name))
+	if (op->kind == FS_OP_GETXATTR && lacks_xattr(e, op->xattr.name))
 		return answer_error(res, -ENODATA);
 	a = find_answer(e, question_of(op));
 	if (a == NULL || a->err != 0)

@@ -23,6 +23,8 @@ void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_r
 void cache_add_entry(struct cache *c, const struct object_entry *e);
 /* `listings`: see object_listing_put(). cache_add_inode() must come first. */
 void cache_add_listings(struct cache *c, struct reader listings);
+/* `xattrs`: a list of struct object_xattrs. cache_add_inode() must come first. */
+void cache_add_xattrs(struct cache *c, struct reader xattrs);
 /* Forget an object, or OBJECT_ALL. */
 void cache_drop(struct cache *c, uint64_t object);
 
@@ -46,10 +48,13 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 /* NULL: the inode is not cached. The result is borrowed until the cache changes. */
 const struct object_inode *cache_find_inode(struct cache *c, uint64_t ino);
 bool cache_has_all_names(struct cache *c, uint64_t dir); /* each with the number of its inode */
+bool cache_has_listing(struct cache *c, uint64_t dir);
 /* client_room_to_read_ahead() */
 uint64_t cache_room_to_read_ahead(struct cache *c, const struct fs_op *read);
 /* The inode that has this name; 0: the name is absent or not cached. */
 uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name);
+/* client_find_name() */
+bool cache_find_entry(struct cache *c, uint64_t object, struct fs_attr *attr);
 /* If the mount has `right`, the object of a lock, returns the log index of the UNLOCK that has brought it.
  * Otherwise returns 0. */
 uint64_t cache_find_right(struct cache *c, uint64_t right);

@@ -6,6 +6,7 @@
 #include <utlist.h>
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../../model/past.h"
 #include "cache.h"
 #include "../nodes/crowd.h"
 #include "own_changes.h"
@@ -15,6 +16,7 @@
 /* After a process has held a locally granted lock for this long, the mount enters the lock into the
  * log. Other hosts then see who holds it. */
 #define CLAIM_MS 5u
+#define PAST_CACHE_PART 2u /* the history can take half as much memory again as the present */
 #define RENEWAL_LATE_MS 100u /* a renewal normally has its answer in this time */
 
 /* Not the loop's time: the process may have been stopped since the loop has read the clock. */
@@ -35,6 +37,7 @@ void lease_start(struct client_lease *l)
 		return;
 	l->cache = cache_new(l->core->opts.cache_bytes);
 	l->prefetch = prefetch_new(l->core->opts.cache_bytes);
+	l->past.bytes_max = l->core->opts.cache_bytes / PAST_CACHE_PART;
 }
 
 static void free_lock(struct client_lease *l, struct local_lock *k)
@@ -59,6 +62,7 @@ void lease_free(struct client_lease *l)
 	if (l->cache != NULL)
 		cache_free(l->cache);
 	free(l->prefetch);
+	past_cache_clear(&l->past);
 	buf_free(&l->dropped);
 }
 
@@ -155,6 +159,8 @@ static void drop_object(struct client_lease *l, uint64_t object)
 	cache_drop(l->cache, object);
 	if (object == OBJECT_ALL)
 		prefetch_forget(l->prefetch);
+	if (object == OBJECT_ALL || object == object_of_past())
+		past_cache_clear(&l->past);
 	if (l->ranges.files != NULL) {
 		const struct kept_terms terms = terms_of(l);
 
@@ -246,29 +252,50 @@ void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m)
 	l->counts.revocations++;
 }
 
-static void add_entries(struct client_lease *l, const struct wire_grant *grant)
+/* The cache for the present, or for the point `at` of the history. */
+static struct cached_point use_cache(struct client_lease *l, uint64_t at)
 {
-	struct reader r = reader_of(grant->entries, grant->entries_len);
+	return at != 0 ? *past_cache_use(&l->past, at)
+	               : (struct cached_point){0, l->cache, l->prefetch};
+}
+
+static bool reads_files(const struct fs_op *op)
+{
+	return object_read_is_cacheable(op) ||
+	       (op->kind != FS_OP_PAST_FIND && object_read_is_of_past(op));
+}
+
+static void add_granted(struct client_lease *l, const struct fs_op *op,
+                        const struct wire_reply *reply)
+{
+	const struct wire_grant *grant = &reply->grant;
+	struct cache *cache = use_cache(l, grant->at).cache;
+	struct reader entries = reader_of(grant->entries, grant->entries_len),
+	              inodes = reader_of(grant->inodes, grant->inodes_len);
 	struct object_entry e;
 
-	for (; object_entry_next(&r, &e); l->counts.prefetched++)
-		cache_add_entry(l->cache, &e);
+	for (; object_entry_next(&entries, &e); l->counts.prefetched++)
+		cache_add_entry(cache, &e);
+	while (object_inode_next(&inodes, &e.inode))
+		cache_add_inode(cache, &e.inode);
+	cache_add_listings(cache, reader_of(grant->listings, grant->listings_len));
+	cache_add_xattrs(cache, reader_of(grant->xattrs, grant->xattrs_len));
+	if (grant->result && op != NULL)
+		cache_add_result(cache, op, &reply->result);
 }
 
 void lease_take_reply(struct client_lease *l, const struct fs_op *op,
                       const struct wire_reply *reply)
 {
 	const struct wire_grant *grant = &reply->grant;
-	struct reader r = reader_of(grant->inodes, grant->inodes_len);
-	struct object_inode n;
 
 	if (l->cache == NULL)
 		return;
 	l->ranges.index = max_u64(l->ranges.index, reply->result.index);
 	if (reply->result.index != 0) /* the outage is over */
 		free_lapsed(l);
-	if (op != NULL && object_read_is_cacheable(op))
-		prefetch_note_reply(l->prefetch, op, reply, exact_ms(l));
+	if (op != NULL && reads_files(op))
+		prefetch_note_reply(use_cache(l, op->at).prefetch, op, reply, exact_ms(l));
 	if (op != NULL)
 		own_changes_take_reply(l->cache, op, reply);
 	if (grant->pause_ms != 0 && grant->epoch == l->epoch) {
@@ -285,12 +312,10 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 		if (exact_ms(l) - grant->asked_ms <= grant->lease_ms / 10)
 			l->idle_renew_at_ms = exact_ms(l) + grant->lease_ms * 3 / 4;
 	}
-	add_entries(l, grant);
-	while (object_inode_next(&r, &n))
-		cache_add_inode(l->cache, &n);
-	cache_add_listings(l->cache, reader_of(grant->listings, grant->listings_len));
-	if (grant->result && op != NULL)
-		cache_add_result(l->cache, op, &reply->result);
+	if (grant->at != PAST_NOW)
+		add_granted(l, op, reply);
+	else if (op != NULL)
+		past_cache_add_found(&l->past, op, &reply->result);
 }
 
 /* ---- answering ---- */
@@ -322,6 +347,7 @@ bool lease_is_undisturbed(const struct client_lease *l)
 
 bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
 {
+	struct cached_point used;
 	uint64_t now_ms;
 	bool hit;
 
@@ -339,14 +365,19 @@ bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_resu
 			client_schedule(l->core);
 		return hit;
 	}
-	if (!object_read_is_cacheable(op))
+	if (op->kind == FS_OP_PAST_FIND)
+		return now_ms < l->until_ms && object_read_is_of_past(op) &&
+		       past_cache_find(&l->past, op, res);
+	if (!reads_files(op))
 		return false;
+	used = use_cache(l, op->at);
 	if (l->idle_renew_at_ms != 0 && is_idle(l))
 		client_schedule(l->core); /* the renewal is now due earlier */
-	hit = now_ms < l->until_ms && !lease_doubts_read(l, op) && cache_answer(l->cache, op, res);
+	hit = now_ms < l->until_ms && !lease_doubts_read(l, op) &&
+	      cache_answer(used.cache, op, res);
 	l->counts.hits += hit;
 	l->counts.misses += !hit;
-	prefetch_note_read(l->prefetch, op, hit ? res : NULL, now_ms);
+	prefetch_note_read(used.prefetch, op, hit ? res : NULL, now_ms);
 	return hit;
 }
 
@@ -383,6 +414,14 @@ struct cache *lease_valid_cache(struct client_lease *l)
 		return NULL;
 	follow_leader(l);
 	return exact_ms(l) < l->until_ms ? l->cache : NULL;
+}
+
+bool lease_look_up_ahead(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
+{
+	if (lease_valid_cache(l) == NULL || !cache_answer(l->cache, op, res))
+		return false;
+	prefetch_note_read(l->prefetch, op, res, exact_ms(l));
+	return true;
 }
 
 bool lease_answer_lapsed(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
@@ -467,8 +506,12 @@ static void give_back_touched(struct client_lease *l, const struct fs_op *op)
 
 static void ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t now_ms)
 {
-	if (q->lease.is_valid && object_read_is_cacheable(&q->op))
-		q->lease.prefetch = prefetch_choose(l->prefetch, l->cache, q, now_ms);
+	struct cached_point used;
+
+	if (!q->lease.is_valid || !reads_files(&q->op))
+		return;
+	used = use_cache(l, q->op.at);
+	q->lease.prefetch = prefetch_choose(used.prefetch, used.cache, q, now_ms);
 }
 
 void lease_prepare(struct client_lease *l, const struct client_req *r, const struct link *to,
@@ -488,6 +531,7 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 	q->lease = make_report(l);
 	q->lease.is_valid = now_ms < l->until_ms;
 	q->lease.version = FS_VERSION_MIN;
+	q->lease.caches_past = object_read_is_of_past(&q->op);
 	q->lease.dropped = l->dropped.data;
 	q->lease.dropped_len = (uint32_t)l->dropped.len;
 	if (q->op.kind == FS_OP_UNLOCK && object_op_is_flock(&q->op) && q->lease.is_valid)

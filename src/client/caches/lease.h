@@ -8,6 +8,7 @@
 
 #include "../sessions/session.h"
 #include "kept_ranges.h"
+#include "past_cache.h"
 
 /* Where the client sends its requests. If any of this changes, it gives up the lease and empties the cache. */
 struct lease_leader {
@@ -36,6 +37,7 @@ struct client_lease {
 	struct cache *cache; /* NULL: the client has no cache, and never a lease */
 	struct cache *lapsed; /* the cache from before the leader was lost; NULL: none is kept */
 	struct prefetch *prefetch;
+	struct past_cache past;
 	struct lease_leader followed;
 	uint64_t epoch; /* grows whenever the mount gives up its lease */
 	uint64_t seen;  /* serial number of the leader's last message in this epoch */
@@ -64,6 +66,8 @@ struct lease_counts lease_get_counts(const struct client_lease *l);
 bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
 /* Returns the cache if it is current, and otherwise NULL. Use it only before anything else happens. */
 struct cache *lease_valid_cache(struct client_lease *l);
+/* client_look_up_ahead() */
+bool lease_look_up_ahead(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
 /* client_answer_lapsed() */
 bool lease_answer_lapsed(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
 /* client_answer_ranges() and client_doubts_ranges() */

@@ -204,6 +204,17 @@ static struct wire_prefetch ask_for_batch(struct prefetch *p, struct cache *c, s
 	return ask;
 }
 
+static struct wire_prefetch ask_for_listings(struct prefetch *p, struct cache *c, uint64_t dir,
+                                             uint64_t now_ms)
+{
+	struct wire_prefetch ask = {.bytes_max = p->batch_bytes,
+	                            .listed_names_max = (uint32_t)min_u64(
+	                                    LISTED_WITH_BATCH, p->walk_bytes / ENTRY_BYTES)};
+
+	siblings_add_listings(&p->siblings, c, dir, &ask, now_ms);
+	return ask.n_siblings > 0 ? ask : (struct wire_prefetch){};
+}
+
 struct wire_prefetch prefetch_choose(struct prefetch *p, struct cache *c,
                                      const struct wire_request *q, uint64_t now_ms)
 {
@@ -216,6 +227,8 @@ struct wire_prefetch prefetch_choose(struct prefetch *p, struct cache *c,
 		ask = (struct wire_prefetch){.file_bytes_max = WITH_LOOKUP_BYTES,
 		                             .bytes_max = p->batch_bytes,
 		                             .listed_names_max = LISTED_WITH_LOOKUP};
+	else if (q->op.kind == FS_OP_READDIR && q->op.list.after == 0)
+		ask = ask_for_listings(p, c, q->op.ino, now_ms);
 	ask.listed_names_max =
 	        (uint32_t)min_u64(ask.listed_names_max, p->batch_bytes / LISTED_NAME_BYTES);
 	return ask;

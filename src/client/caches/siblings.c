@@ -123,3 +123,39 @@ void siblings_extend_batch(struct siblings *s, struct cache *c, enum batch_kind 
 	if (are_walked && ask->after == 0)
 		add_siblings(s, c, kind, ask, now_ms);
 }
+
+void siblings_add_listings(struct siblings *s, struct cache *c, uint64_t dir,
+                           struct wire_prefetch *ask, uint64_t now_ms)
+{
+	struct subdirectory *own = find_subdirectory(s, dir);
+	const struct family *f = find_family(s, dir);
+	const uint64_t last = f != NULL && now_ms - f->batch_ms <= IDLE_MS
+	                              ? f->passes[BATCH_OF_LISTINGS].last_dir
+	                              : 0;
+	uint64_t names_left = ask->listed_names_max;
+	struct fs_result listing;
+	bool is_later = false;
+	struct fs_dirent d;
+
+	if (own == NULL)
+		return;
+	note_batch(s, own, BATCH_OF_LISTINGS, now_ms);
+	if (last == 0 || last == dir ||
+	    !cache_answer(c,
+	                  &(struct fs_op){FS_OP_READDIR, FS_F_NAMES, own->parent,
+	                                  .list.bytes_max = FS_READ_BYTES_MAX},
+	                  &listing))
+		return;
+	for (struct reader r = reader_of(listing.data, listing.data_len);
+	     ask->n_siblings < WIRE_SIBLINGS_MAX && fs_dirent_next(&r, &d);) {
+		const struct object_inode *n =
+		        is_later && S_ISDIR(d.attr.mode) ? cache_find_inode(c, d.attr.ino) : NULL;
+
+		is_later |= d.attr.ino == dir;
+		if (n == NULL || n->entries > min_u64(names_left, OBJECT_LISTED_NAMES_MAX) ||
+		    cache_has_listing(c, d.attr.ino))
+			continue;
+		names_left -= n->entries;
+		ask->siblings[ask->n_siblings++] = d.attr.ino;
+	}
+}

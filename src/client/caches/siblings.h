@@ -12,7 +12,7 @@
 
 struct cache;
 
-enum batch_kind { BATCH_OF_ATTRIBUTES, BATCH_OF_CONTENTS, BATCH_KINDS };
+enum batch_kind { BATCH_OF_ATTRIBUTES, BATCH_OF_CONTENTS, BATCH_OF_LISTINGS, BATCH_KINDS };
 
 /* Initialize the struct with zeros. It has two hash tables of fixed size. A collision only costs round trips. */
 struct siblings {
@@ -40,6 +40,10 @@ void siblings_note_lookup(struct siblings *s, uint64_t dir);
 bool siblings_are_walked(struct siblings *s, uint64_t dir, enum batch_kind kind, uint64_t now_ms);
 /* Call this with each request for a batch. If the siblings are walked, it adds some of them to `ask`. */
 void siblings_extend_batch(struct siblings *s, struct cache *c, enum batch_kind kind,
+                           struct wire_prefetch *ask, uint64_t now_ms);
+/* Call this when the listing of `dir` has missed the cache. If that of a sibling has just done so too, it adds the next
+ * siblings to `ask`, for their listings alone. */
+void siblings_add_listings(struct siblings *s, struct cache *c, uint64_t dir,
                            struct wire_prefetch *ask, uint64_t now_ms);
 
 #endif

@@ -142,7 +142,7 @@ int undo_widen_to_job(struct undo *u)
 		        "raftfs made it. Use 'raftctl revert DIR --before NUMBER'",
 		        number);
 	rc = undo_find_paused(u, "", &keys);
-	if (keys.n > 0)
+	if (u->paused.last != 0)
 		known = (struct history_span){MIN(known.first, u->paused.first),
 		                              MAX(known.last, u->paused.last),
 		                              MIN(known.first_ns, u->paused.first_ns),

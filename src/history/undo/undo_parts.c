@@ -89,17 +89,17 @@ static int search_around(struct part_search *s, uint64_t from, uint64_t to)
 	return MIN(rc, 0);
 }
 
-/* ---- a process that has paused ---- */
+/* ---- a process with several commands ---- */
 
 struct pause_search {
 	struct undo *u;
-	struct text_list *keys;
+	struct text_list *keys, created;
 	char program[SOURCE_PROGRAM_BYTES];
 };
 
 static int take_paused(const struct past_change *c, void *search)
 {
-	const struct pause_search *s = search;
+	struct pause_search *s = search;
 	struct history_span *all = &s->u->paused;
 	char path[FS_PATH_BYTES_MAX + 1];
 	struct past_change named = *c;
@@ -114,6 +114,8 @@ static int take_paused(const struct past_change *c, void *search)
 	    history_found_line(&s->u->part, path) != NULL)
 		return 0;
 	text_list_add(s->keys, "%s", path);
+	if (c->before.ino == 0)
+		text_list_add(&s->created, "%s", path);
 	/* The changes arrive from new to old. */
 	if (all->last == 0)
 		*all = (struct history_span){.last = c->stamp.index, .last_ns = c->stamp.date_ns};
@@ -122,18 +124,46 @@ static int take_paused(const struct past_change *c, void *search)
 	return 0;
 }
 
+/* Drop repeated keys, and the temporary files that the process has created and removed again. */
+static void drop_noise(struct pause_search *s)
+{
+	SCOPED(text_list_free) struct text_list all = *s->keys;
+	size_t k = 0;
+
+	*s->keys = (struct text_list){};
+	text_list_sort(&all, NULL);
+	text_list_sort(&s->created, NULL);
+	for (size_t i = 0; i < all.n; i++) {
+		const char *key = all.at[i];
+
+		if (i > 0 && strcmp(key, all.at[i - 1]) == 0)
+			continue;
+		while (k < s->created.n && strcmp(s->created.at[k], key) < 0)
+			k++;
+		if (k == s->created.n || strcmp(s->created.at[k], key) != 0 ||
+		    s->keys->n > PLAN_LINES_MAX ||
+		    cluster_resolve(s->u->cluster, key, strlen(key), &(struct fs_attr){}) !=
+		            -ENOENT)
+			text_list_add(s->keys, "%s", key);
+	}
+}
+
 int undo_find_paused(struct undo *u, const char *key, struct text_list *keys)
 {
 	const struct past_stamp *own = &u->part.stamp;
 	const struct history_query q = {key, .to = PAST_NOW, .source.job = own->job,
 	                                .hides_reports = true};
 	struct pause_search s = {u, .keys = keys};
+	int rc;
 
 	(void)snprintf(s.program, sizeof(s.program), "%s", u->part.program);
 	if (own->job == 0 || strcmp(s.program, "raftctl") == 0 || u->options.is_running == NULL ||
 	    u->options.is_running(own->job, s.program))
 		return 0;
-	return history_read_steps(u->cluster, &q, take_paused, &s);
+	rc = history_read_steps(u->cluster, &q, take_paused, &s);
+	drop_noise(&s);
+	text_list_free(&s.created);
+	return rc;
 }
 
 static int warn_of_pauses(struct undo *u)
@@ -152,7 +182,8 @@ static int warn_of_pauses(struct undo *u)
 		buf_printf(&names, " and %zu more", keys.n - PLAN_LINES_MAX);
 	(void)progress_end(u->plan.user.progress);
 	plan_warn(&u->plan,
-	          "this process paused, and undo covers only one part of its changes. It also "
+	          "this process paused or wrote a file twice, so undo covers only a part of its "
+	          "changes. It also "
 	          "changed %s",
 	          (const char *)names.data);
 	u->is_partial = true;

@@ -402,6 +402,21 @@ static void judge_off_dirs(struct undo *u, const struct text_list *dirs)
 			u->is_partial = u->plan.must_ask = true;
 }
 
+/* Writing through a link changes its target, so the link's own last change may be its creation long ago. */
+static void warn_of_link(struct undo *u)
+{
+	const struct history_line *line =
+	        u->key != NULL ? history_found_line(&u->part, u->key) : NULL;
+
+	if (line == NULL || line->before.ino != 0 || !S_ISLNK(line->after.mode))
+		return;
+	(void)progress_end(u->plan.user.progress);
+	plan_warn(&u->plan,
+	          "this removes the symbolic link %s. To undo a change of its target, name the "
+	          "target",
+	          u->key);
+}
+
 int undo_read_changes(struct undo *u)
 {
 	int rc;
@@ -417,6 +432,7 @@ int undo_read_changes(struct undo *u)
 		return rc;
 	if (u->gap.changes_scratch)
 		add_scratch_files(u);
+	warn_of_link(u);
 	list_off_dirs(u);
 	if ((rc = list_former_off_paths(u)) != 0)
 		return rc;

@@ -189,8 +189,12 @@ static int diff_run(struct ctl *ctl)
 {
 	struct diff d = {ctl, .compared = {ctl->cluster, &ctl->dialog, .key = d.key}};
 	int status = take_options(&d), rc;
+	bool is_off;
 
-	if (status != CTL_DONE || (status = ctl_warn_of_off_dirs(ctl, d.key)) != CTL_DONE)
+	if (status != CTL_DONE ||
+	    (status = ctl_warn_of_off_dirs(ctl, d.key, &is_off)) != CTL_DONE ||
+	    (d.compared.to == PAST_NOW &&
+	     (status = ctl_refuse_unchanged_link(ctl, d.key, d.compared.from)) != CTL_DONE))
 		return status;
 	rc = history_list_differences(&d.compared);
 	if (rc == 0) {
@@ -208,6 +212,9 @@ static int diff_run(struct ctl *ctl)
 		                 "the diff is incomplete: the contents of %s not kept. Use "
 		                 "--name-status to list only the keys",
 		                 text_count(d.incomplete, "key was", "keys were").text);
+	if (rc == 0 && is_off && d.compared.to == PAST_NOW)
+		return ctl_error(ctl, CTL_NO,
+		                 "the diff is incomplete, because the history of %s is off", d.key);
 	return CTL_DONE;
 }
 
@@ -235,6 +242,7 @@ static const char details[] =
         "key, type, added, removed, kept and diff.\n"
         "\n"
         "Without --from, it compares the points before and after the last change of KEY.\n"
+        "Directories below KEY whose history is off are named, but not compared.\n"
         "\n"
         "Exit codes: 0 shown, whether or not something differs; 1 no such key, or a point or\n"
         "contents are not kept; 2 wrong usage; 3 no response from a majority in time; 4\n"

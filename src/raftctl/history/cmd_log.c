@@ -272,7 +272,7 @@ static int log_run(struct ctl *ctl)
 	cluster_send_ahead(ctl->cluster, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
 	history_log_read_ahead(&log);
 	if ((status = ctl_need_history(ctl, &st)) != CTL_DONE ||
-	    (status = ctl_warn_of_off_dirs(ctl, key)) != CTL_DONE)
+	    (status = ctl_warn_of_off_dirs(ctl, key, &(bool){})) != CTL_DONE)
 		return status;
 	pager_begin(ctl);
 	if ((rc = history_log_read(&log)) == 0)

@@ -4,6 +4,7 @@
 #include "../core/offer.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
+#include "print.h"
 #include "restore.h"
 
 /* Ask before reverting changes that other commands made while `command` was running. `raftctl log` lists those changes
@@ -85,6 +86,8 @@ static int revert_run(struct ctl *ctl)
 		return status;
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
+	if ((status = ctl_refuse_unchanged_link(ctl, key, point)) != CTL_DONE)
+		return status;
 	if (restoring_begin(&r, ctl) == 0 && undo_read_point(&r.u, key, point) == 0) {
 		r.point = exact_index_of(point);
 		r.again = ctl_on_same_cluster(ctl,

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../cluster/dirs.h"
+#include "../../cluster/dirs.h"
 #include "../../model/shown.h"
 #include "../core/failed.h"
 #include "../core/json_text.h"
@@ -98,7 +99,24 @@ json_t *ctl_line_json(const struct history_line *line)
 	return o;
 }
 
-int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key)
+int ctl_refuse_unchanged_link(struct ctl *ctl, const char *key, uint64_t point)
+{
+	struct fs_attr now, then;
+	int rc;
+
+	if (cluster_resolve(ctl->cluster, key, strlen(key), &now) != 0 || !S_ISLNK(now.mode))
+		return CTL_DONE;
+	ctl->cluster->at = cluster_at(point);
+	rc = cluster_resolve(ctl->cluster, key, strlen(key), &then);
+	ctl->cluster->at = 0;
+	if (rc != 0 || then.ino != now.ino || then.version != now.version)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_NO,
+	                 "%s is a symbolic link that has not changed. Name its target instead",
+	                 key);
+}
+
+int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key, bool *is_off)
 {
 	struct own_rights rights;
 	const int rc = own_rights_get(ctl->cluster, &rights);
@@ -107,6 +125,7 @@ int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key)
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc, false);
 	above = history_find_off_dir(rights.table, key);
+	*is_off = above != NULL;
 	for (size_t i = 0; i < rights.table->n_dirs; i++) {
 		const struct access_dir *dir = &rights.table->dirs[i];
 

@@ -17,8 +17,12 @@ enum tone ctl_tone_of_verb(enum history_verb verb);
 int ctl_print_item(struct ctl *ctl, json_t *item, uint64_t number);
 /* Returns a JSON object with the members "action", "key" and "type", and "old_key" for a rename. */
 json_t *ctl_line_json(const struct history_line *line);
-/* Print on standard error in which directories at, above or below `key` the history is off. Returns an exit code. */
-int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key);
+/* Print on standard error in which directories at, above or below `key` the history is off. Sets *is_off to whether it is
+ * off for all of `key`. Returns an exit code. */
+int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key, bool *is_off);
+/* Fail if `key` is the same symbolic link as at `point`, because the user must then mean its target. Returns an exit
+ * code. */
+int ctl_refuse_unchanged_link(struct ctl *ctl, const char *key, uint64_t point);
 /* Print on standard error that the history was off in `paths`, except for those in which it still is. */
 void ctl_warn_of_former_off_paths(struct ctl *ctl, const struct text_list *paths);
 

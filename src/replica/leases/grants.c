@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../../model/exact.h"
+#include "../../store/past.h"
+#include "attachments.h"
 #include "range_rights.h"
-#include "listings.h"
 #include "standby_mounts.h"
 
 #define CHANGE_ITEMS_MAX 16u /* the reply to a change grants at most this many objects */
@@ -24,7 +26,9 @@ struct grants {
 	struct gate *gate;
 	/* Of the current reply: */
 	const struct replica_client *client;
-	struct buf inodes, entries, listings;
+	uint64_t at; /* wire_grant.at */
+	struct buf inodes, entries;
+	struct attachments attachments;
 	uint64_t names_left, bytes_left; /* for `entries` and their contents */
 	/* Copies, because the store's next read overwrites its result. */
 	struct buf result, listing;
@@ -46,7 +50,7 @@ void grants_free(struct grants *gr)
 {
 	buf_free(&gr->inodes);
 	buf_free(&gr->entries);
-	buf_free(&gr->listings);
+	attachments_free(&gr->attachments);
 	buf_free(&gr->result);
 	buf_free(&gr->listing);
 	free(gr);
@@ -54,10 +58,29 @@ void grants_free(struct grants *gr)
 
 /* ---- objects ---- */
 
+static bool read_as_mount(const struct grants *gr, struct fs_op op, struct fs_result *res)
+{
+	op.at = gr->at;
+	return store_read_as(core_store(gr->core), client_caller(gr->client), &op, res, NULL) ==
+	               0 &&
+	       res->err == 0;
+}
+
+/* In a reply about the past, the mount already holds the only object. */
+static bool is_contended(const struct grants *gr, uint64_t object, uint64_t session)
+{
+	return gr->at == 0 && gate_is_contended(gr->gate, object, session);
+}
+
+static bool add_holder(struct grants *gr, struct lease *l, uint64_t object)
+{
+	return gr->at != 0 ||
+	       (!gate_is_pinned(gr->gate, object) && leases_add_holder(gr->leases, l, object));
+}
+
 static bool grant_object(struct grants *gr, struct lease *l, uint64_t session, uint64_t object)
 {
-	return !gate_is_pinned(gr->gate, object) && !gate_is_contended(gr->gate, object, session) &&
-	       leases_add_holder(gr->leases, l, object);
+	return !is_contended(gr, object, session) && add_holder(gr, l, object);
 }
 
 static enum access_level level_of_mount(const struct grants *gr, uint64_t ino)
@@ -68,11 +91,30 @@ static enum access_level level_of_mount(const struct grants *gr, uint64_t ino)
 	return level == ACCESS_WRITE && is_reader(gr->client) ? ACCESS_READ : level;
 }
 
+/* A mount concludes from the attributes that a file is empty, or has no extended attributes. But the history may only
+ * lack them. */
+static bool get_old_inode(const struct grants *gr, uint64_t ino, struct object_inode *n)
+{
+	struct fs_result res;
+
+	if (!read_as_mount(gr, (struct fs_op){FS_OP_GETATTR, .ino = ino}, &res))
+		return false;
+	*n = (struct object_inode){res.attr, .entries = UINT64_MAX};
+	n->has_xattrs = n->attr.owner != 0 || n->attr.ttl_s != 0 ||
+	                !read_as_mount(gr, (struct fs_op){FS_OP_LISTXATTR, .ino = ino}, &res) ||
+	                res.data_len > 0;
+	return !S_ISREG(n->attr.mode) ||
+	       read_as_mount(gr, (struct fs_op){FS_OP_READ, .ino = ino, .range.size = 1}, &res);
+}
+
 /* Read the attributes from the state machine: a retried change returns an outdated result. */
 static bool get_grantable(const struct grants *gr, uint64_t ino, struct object_inode *n)
 {
-	const enum access_level level = level_of_mount(gr, ino);
+	enum access_level level;
 
+	if (gr->at != 0)
+		return get_old_inode(gr, ino, n);
+	level = level_of_mount(gr, ino);
 	if (level == ACCESS_NONE || gate_is_pinned(gr->gate, object_of_inode(ino)) ||
 	    !store_get_cacheable(core_store(gr->core), ino, n))
 		return false;
@@ -86,7 +128,7 @@ static bool grant_unless_pinned(struct grants *gr, struct lease *l, uint64_t ino
 {
 	struct object_inode n;
 
-	if (!get_grantable(gr, ino, &n) || !leases_add_holder(gr->leases, l, object_of_inode(ino)))
+	if (!get_grantable(gr, ino, &n) || !add_holder(gr, l, object_of_inode(ino)))
 		return false;
 	object_inode_put(&gr->inodes, &n);
 	return true;
@@ -94,7 +136,7 @@ static bool grant_unless_pinned(struct grants *gr, struct lease *l, uint64_t ino
 
 static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, uint64_t ino)
 {
-	return !gate_is_contended(gr->gate, object_of_inode(ino), session) &&
+	return !is_contended(gr, object_of_inode(ino), session) &&
 	       grant_unless_pinned(gr, l, ino);
 }
 
@@ -103,6 +145,7 @@ static void begin_grant(struct grants *gr, const struct replica_client *c)
 	buf_clear(&gr->inodes);
 	buf_clear(&gr->entries);
 	gr->client = c;
+	gr->at = 0;
 }
 
 static void finish_grant(struct grants *gr, struct lease *l, struct wire_grant *grant)
@@ -111,17 +154,12 @@ static void finish_grant(struct grants *gr, struct lease *l, struct wire_grant *
 	grant->inodes_len = (uint32_t)gr->inodes.len;
 	grant->entries = gr->entries.data;
 	grant->entries_len = (uint32_t)gr->entries.len;
+	grant->at = gr->at;
 	if (grant->result || grant->inodes_len > 0 || grant->entries_len > 0)
 		leases_stamp(l, grant);
 }
 
 /* ---- prefetching ---- */
-
-static bool read_as_mount(const struct grants *gr, const struct fs_op *op, struct fs_result *res)
-{
-	return store_read_as(core_store(gr->core), client_caller(gr->client), op, res, NULL) == 0 &&
-	       res->err == 0;
-}
 
 static bool wants_contents(const struct wire_prefetch *ask, const struct fs_attr *attr)
 {
@@ -130,7 +168,7 @@ static bool wants_contents(const struct wire_prefetch *ask, const struct fs_attr
 	       attr->size <= PREFETCH_BYTES_MAX;
 }
 
-/* Grant a name of the present state together with its inode, if both may be granted. Returns false if
+/* Grant a name together with its inode, if both may be granted. Returns false if
  * the reply has no room for the contents. */
 static bool grant_entry(struct grants *gr, struct lease *l, const struct wire_lease *report,
                         struct object_entry e, uint64_t ino)
@@ -139,18 +177,18 @@ static bool grant_entry(struct grants *gr, struct lease *l, const struct wire_le
 	struct fs_result res;
 	bool with_contents;
 
-	if (gate_is_contended(gr->gate, object_of_inode(ino), report->session) ||
+	if (is_contended(gr, object_of_inode(ino), report->session) ||
 	    !get_grantable(gr, ino, &e.inode))
 		return true;
 	with_contents = wants_contents(&report->prefetch, &e.inode.attr);
 	if (with_contents && e.inode.attr.size > gr->bytes_left)
 		return false;
 	if (!grant_object(gr, l, report->session, object_of_name(e.dir, e.name)) ||
-	    !leases_add_holder(gr->leases, l, object_of_inode(ino)))
+	    !add_holder(gr, l, object_of_inode(ino)))
 		return true;
 	if (S_ISREG(e.inode.attr.mode))
 		read = (struct fs_op){FS_OP_READ, .ino = ino, .range.size = e.inode.attr.size};
-	if (with_contents && read_as_mount(gr, &read, &res))
+	if (with_contents && read_as_mount(gr, read, &res))
 		e.contents = (struct fs_str){res.data, res.data_len};
 	gr->bytes_left -= e.contents.len;
 	object_entry_put(&gr->entries, &e);
@@ -169,9 +207,10 @@ static uint64_t grant_batch(struct grants *gr, struct lease *l, const struct wir
 	struct fs_dirent d;
 	struct reader r;
 
-	if (!store_get_cacheable(core_store(gr->core), ask->dir, &dir) ||
-	    (dir.entries > UNLISTED_NAMES_MAX && !ask->is_listed) ||
-	    !read_as_mount(gr, &list, &res))
+	if (gr->at == 0 && (!store_get_cacheable(core_store(gr->core), ask->dir, &dir) ||
+	    (dir.entries > UNLISTED_NAMES_MAX && !ask->is_listed)))
+		return 0;
+	if (!read_as_mount(gr, list, &res))
 		return 0;
 	buf_clear(&gr->listing);
 	buf_put(&gr->listing, res.data, res.data_len);
@@ -205,13 +244,8 @@ static void grant_prefetch(struct grants *gr, struct lease *l, const struct wire
                            const struct fs_op *op, struct wire_reply *reply)
 {
 	const struct wire_prefetch *ask = &report->prefetch;
-	struct fs_result *res = &reply->result;
+	const struct fs_result *res = &reply->result;
 
-	if (ask->bytes_max == 0)
-		return;
-	buf_clear(&gr->result);
-	buf_put(&gr->result, res->data, res->data_len);
-	res->data = gr->result.data;
 	gr->bytes_left = min_u64(ask->bytes_max, PREFETCH_BYTES_MAX);
 	gr->names_left = min_u64(ask->names_max, PREFETCH_NAMES_MAX);
 	if (ask->dir != 0)
@@ -220,8 +254,10 @@ static void grant_prefetch(struct grants *gr, struct lease *l, const struct wire
 		(void)grant_entry(gr, l, report,
 		                  (struct object_entry){op->entry.parent, .name = op->entry.name},
 		                  res->attr.ino);
-	if (reply->grant.next_after == 0)
+	if (ask->dir != 0 && reply->grant.next_after == 0)
 		grant_siblings(gr, l, report);
+	for (size_t i = 0; ask->dir == 0 && i < ask->n_siblings; i++)
+		(void)grant_inode(gr, l, report->session, ask->siblings[i]);
 }
 
 /* ---- reads ---- */
@@ -251,19 +287,56 @@ static void renew_lease(struct grants *gr, struct replica_client *c,
 	leases_stamp(l, grant);
 }
 
+/* The next change can drop a pending point unannounced. */
+static bool is_lasting(const struct grants *gr, const struct fs_op *op, const struct fs_result *res)
+{
+	struct reader r = reader_of(res->data, res->data_len);
+	struct store_point stored;
+	struct past_point found;
+
+	if (op->kind == FS_OP_PAST_FIND)
+		return res->err == 0 && past_point_next(&r, &found) && found.kind != PAST_PENDING;
+	if (res->err != 0 && res->err != -ENOENT && res->err != -ENODATA)
+		return false;
+	return (op->at & EXACT_BETWEEN) != 0 ||
+	       (store_get_point_after(core_store(gr->core), op->at - 1, &stored) &&
+	        stored.index == op->at);
+}
+
+/* Let the mount hold the past, if it may cache this result. */
+static bool grant_past(struct grants *gr, struct lease *l, const struct fs_op *op,
+                       const struct fs_result *res)
+{
+	if (!is_lasting(gr, op, res) || !add_holder(gr, l, object_of_past()))
+		return false;
+	gr->at = op->kind == FS_OP_PAST_FIND ? PAST_NOW : op->at;
+	return true;
+}
+
 void grants_for_read(struct grants *gr, struct replica_client *c, const struct wire_lease *report,
                      const struct fs_op *op, struct wire_reply *reply)
 {
 	struct lease *l = leases_find(gr->leases, c, report);
-	const struct fs_result *res = &reply->result;
+	const bool prefetches = report->prefetch.bytes_max != 0 && op->kind != FS_OP_PAST_FIND;
+	struct fs_result *res = &reply->result;
 	struct wire_grant *grant = &reply->grant;
 
 	if (op->kind == FS_OP_RENEW)
 		renew_lease(gr, c, report, grant);
-	if (l == NULL || !object_read_is_cacheable(op) || res->err == -EACCES)
+	if (l == NULL || res->err == -EACCES)
 		return;
 	begin_grant(gr, c);
-	if (object_read_insists(op)) {
+	if (report->caches_past && object_read_is_of_past(op) ? !grant_past(gr, l, op, res)
+	                                                      : !object_read_is_cacheable(op))
+		return;
+	if (prefetches || gr->at != 0) {
+		buf_clear(&gr->result);
+		buf_put(&gr->result, res->data, res->data_len);
+		res->data = gr->result.data;
+	}
+	if (op->kind == FS_OP_PAST_FIND) {
+		grant->result = true;
+	} else if (object_read_insists(op)) {
 		grant->result = grant_unless_pinned(gr, l, op->ino);
 	} else if (op->kind != FS_OP_LOOKUP) {
 		grant->result = grant_inode(gr, l, report->session, op->ino);
@@ -273,10 +346,13 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 		if (res->err == 0)
 			(void)grant_inode(gr, l, report->session, res->attr.ino);
 	}
-	grant_prefetch(gr, l, report, op, reply);
+	if (prefetches)
+		grant_prefetch(gr, l, report, op, reply);
 	finish_grant(gr, l, grant);
-	if (report->prefetch.bytes_max != 0) /* grant_prefetch() has copied the result */
-		listings_add(core_store(gr->core), client_caller(c), report->prefetch.listed_names_max, &gr->listings, grant);
+	if (prefetches)
+		attachments_add(core_store(gr->core), client_caller(c),
+		                report->prefetch.listed_names_max,
+		                op->kind == FS_OP_READDIR ? op->ino : 0, &gr->attachments, grant);
 }
 
 static bool is_settled(const struct grants *gr, uint64_t ino)

@@ -483,6 +483,10 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_ACCESS_SET:
 	case FS_OP_GROUPS_SET: footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES); break;
 	case FS_OP_ROSTER_SET: touch_roster(f, op); break;
+	case FS_OP_PAST_SET:
+	case FS_OP_PAST_UNNAME:
+	case FS_OP_PAST_DROP:
+	case FS_OP_PAST_DESTROY: footprint_add(f, object_of_past(), FOOTPRINT_TOUCHES); break;
 	/* These operations change only what is never cached, such as files without a name. */
 	case FS_OP_SESSION_OPEN:
 	case FS_OP_ETCD_GRANT:
@@ -495,12 +499,8 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_TRIM:
 	case FS_OP_FREE:
 	case FS_OP_QUOTA_SET:
-	case FS_OP_PAST_SET:
 	case FS_OP_PAST_NAME:
-	case FS_OP_PAST_UNNAME:
-	case FS_OP_PAST_DROP:
 	case FS_OP_PAST_DRAIN:
-	case FS_OP_PAST_DESTROY:
 	case FS_OP_SCRUB:
 	/* These change nothing. */
 	case FS_OP_NONE:

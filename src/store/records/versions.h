@@ -125,6 +125,8 @@ enum store_feature {
 	FEATURE_WHOLE_SNAPSHOTS = FS_VERSION_2_0,
 	/* In earlier protocol versions, a directory does not record that it was deployed. */
 	FEATURE_DEPLOYED_AT = FS_VERSION_2_0,
+	/* The steps of an IMPORT can have extended attributes. */
+	FEATURE_IMPORT_XATTRS = FS_VERSION_2_0,
 };
 
 #endif

@@ -1,4 +1,4 @@
-"""The kernel keeps attributes and the names of busy directories for a moment, and never answers with old ones
+"""The kernel keeps attributes and busy names for a moment, and never answers with old ones
 (docs/internals/leases.md, "What the kernel caches")."""
 
 import os
@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
 
 from caches import status, stopped_by_signal
+from commands import tool
 from harness import alone, check, equal, errno_of, limit, wait_for
 from limited_rights import mount_as, restricted
 from users import ANN, as_user
@@ -29,8 +30,8 @@ def requests_per_call(mount, call):
     return (count() - before) / CALLS
 
 
-def wait_kept(mount, path, requests=1.5):
-    """Wait until the kernel keeps the directories of the path, and return while it still does."""
+def wait_kept(mount, path, requests=0.1):
+    """Wait until the kernel keeps the names of the path, and return while it still does."""
     wait_for(lambda: requests_per_call(mount, lambda: os.stat(path)) < requests, 30, f"the kernel to cache {path}")
     repeat(lambda: os.stat(path))
 
@@ -52,18 +53,17 @@ def opened(path, flags):
 
 @alone
 @limit(120)
-def test_a_stat_is_one_request_and_sees_renamed_parents_and_changed_permissions(env):
+def test_a_stat_sees_renamed_parents_and_changed_permissions(env):
     with env.cluster(n=1) as cluster:
         other = cluster.mount("other", "allow_other,cache=off")
         for mount in (cluster.mount("a", "allow_other"), cluster.mount("b")):
             deep = new_file(mount / mount.name / "/".join("d" * 12) / "f")
             wait_kept(mount, deep)
-            check(requests_per_call(mount, deep.stat) >= 1, "each stat of a file must reach the mount")
             for i in range(ROUNDS):
                 name = f"{mount.name}{i}"
                 file = new_file(mount / name / "dir/f")
                 with opened(file, os.O_RDONLY) as fd:
-                    wait_kept(mount, file)
+                    wait_kept(mount, file, 1.5)
                     os.truncate(other / name / "dir/f", 1)
                     equal(os.fstat(fd).st_size, 1, "the size after another host's change")
                 wait_kept(mount, new_file(mount / name / "dir/g"))
@@ -91,8 +91,8 @@ def test_the_kernel_answers_nothing_after_the_lease_of_a_stopped_mount(env):
         stopped, other = cluster.mount("a", "allow_other"), cluster.mount("b", "cache=off")
         directory = new_file(stopped / "top/dir/f").parent
         with opened(directory / "f", os.O_RDONLY) as fd:
-            wait_kept(stopped, directory, 0.5)
-            wait_kept(stopped, directory / "f")
+            wait_kept(stopped, directory)
+            wait_kept(stopped, directory / "f", 1.5)
             with stopped_by_signal(stopped):
                 os.truncate(other / "top/dir/f", 1)
                 os.rename(other / "top/dir", other / "top/moved")
@@ -121,3 +121,50 @@ def test_what_the_kernel_must_not_keep_reaches_the_mount_each_time(env):
             for _ in range(ROUNDS):
                 requests = requests_per_call(mount, (mount / "apps/web/state").stat)
                 check(requests >= least, f"with -o {option}, a stat needed only {requests} requests")
+
+
+def read_once(path):
+    with opened(path, os.O_RDONLY) as fd:
+        os.read(fd, 100)
+
+
+@alone
+@limit(90)
+def test_the_kernel_answers_for_busy_names_and_for_a_walk(env):
+    with env.cluster(n=1) as cluster:
+        cluster.ctl("txn", data="".join(f"set tree/{d}/{f} x\n" for d in range(20) for f in range(20)).encode())
+        mount = cluster.mount("a", "allow_other")
+        file = mount / "tree/0/0"
+
+        def wait_below(requests, call, what):
+            wait_for(lambda: requests_per_call(mount, call) <= requests, 20, f"{what} to need at most {requests} requests")
+        wait_below(0.1, file.stat, "stat")
+        wait_below(0.1, file.with_name("absent").exists, "stat of an absent name")
+        traced = cluster.mount("traced", "allow_other,debug")
+
+        def replies_for_a_read():
+            before = traced.proc.said().count("outsize:")
+            repeat(lambda: read_once(traced / "tree/0/0"))
+            return (traced.proc.said().count("outsize:") - before) / CALLS
+        wait_for(lambda: 0 < replies_for_a_read() <= 3.3, 20, "open, read and close to need at most 3.3 requests")
+
+        def requests_of_du():
+            before = int(status(mount)["cache_hits"])
+            tool("du", "-s", mount / "tree")
+            return int(status(mount)["cache_hits"]) - before
+        wait_for(lambda: requests_of_du() < 250, 20, "du to need fewer requests than it has files")
+
+
+@alone
+@limit(90)
+def test_a_file_that_had_a_busy_name_can_be_opened_and_changed_without_it(env):
+    with env.cluster(n=1) as cluster:
+        mount, other = cluster.mount("a", "allow_other"), cluster.mount("other", "cache=off")
+        file = new_file(mount / "dir/f")
+        wait_kept(mount, file)
+        with opened(file, os.O_PATH) as fd:
+            os.rename(other / "dir/f", other / "dir/g")
+            os.chmod(f"/proc/self/fd/{fd}", 0o600)
+            with opened(f"/proc/self/fd/{fd}", os.O_RDONLY) as again:
+                os.fchmod(again, 0o640)
+                equal((os.read(again, 9), (other / "dir/g").stat().st_mode & 0o777), (b"old", 0o640), "the renamed file")

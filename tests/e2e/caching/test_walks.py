@@ -4,7 +4,7 @@ import os
 import random
 
 from caches import Counter, status, wait_cached
-from harness import check, equal, limit, run, text_of, wait_for
+from harness import check, equal, errno_of, limit, run, text_of, wait_for
 
 DIRECTORIES, FILES = 3, 30
 GIT = ["git", "-c", "user.name=a", "-c", "user.email=a@example.org", "--no-optional-locks"]
@@ -119,3 +119,32 @@ def test_grep_and_git_status_need_no_round_trip_in_a_repository_with_large_files
         wait_grep_cached(env, mount, "clone")
         wait_cached(mount, lambda: equal(output(env, *GIT, "-C", mount / "clone", "status", "-s"), b"", "git status"))
         equal((mount / "clone/sub/large").read_bytes(), text(1_200_000, 2), "a large file from the cache")
+
+
+@limit(120)
+def test_find_and_extended_attributes_need_few_round_trips_in_a_cold_mount(env):
+    with env.cluster(n=1) as cluster:
+        for d in range(40):
+            fill(cluster, {f"wide/{d}/{f}": b"x" for f in range(100)})
+        (env.dir / "marked").mkdir()
+        for f in range(200):
+            (env.dir / f"marked/{f}").write_text("x")
+            os.setxattr(env.dir / f"marked/{f}", "user.number", b"%d" % f)
+        output(env, "setfacl", "-m", "u:70001:r", *(env.dir / "marked").iterdir())
+        before = cluster.last()
+        cluster.ctl("import", env.dir / "marked", "marked")
+        check(cluster.last() - before <= 10, f"the import of 200 files needed {cluster.last() - before} entries")
+
+        def attributes(top):
+            return {f.name: {name: os.getxattr(f, name) for name in os.listxattr(f)} for f in top.iterdir()}
+
+        def needs(most, call):
+            return lambda mount: (sum((sent := Counter(mount).during(lambda: call(mount))).values()) <= most, sent)
+        reader = cluster.mount("reader", "acl,allow_other")
+        wait_cached(reader, (reader / "marked").stat)
+        equal(attributes(reader / "marked"), attributes(env.dir / "marked"), "the imported attributes")
+        check_cold(cluster, needs(12, lambda mount: output(env, "find", mount / "wide")), "requests of find")
+        check_cold(cluster, needs(20, lambda mount: attributes(mount / "marked")), "requests for extended attributes")
+        equal(errno_of(os.getxattr, reader / "marked/1", "user.other"), "ENODATA", "an absent attribute")
+        os.setxattr(cluster.mount("writer") / "marked/1", "user.other", b"new")
+        equal(os.getxattr(reader / "marked/1", "user.other"), b"new", "an attribute of another host")

@@ -42,7 +42,7 @@ def test_the_mount_opens_no_file_in_proc_that_execve_locks():
 def test_the_reply_to_init_has_each_wanted_feature_and_no_other(env, shared):
     """The bits are those of linux/fuse.h. libfuse drops some features that raftfs asks it for."""
     always = {"ASYNC_READ": 0, "POSIX_LOCKS": 1, "ATOMIC_O_TRUNC": 3, "EXPORT_SUPPORT": 4, "BIG_WRITES": 5, "FLOCK_LOCKS": 10,
-              "AUTO_INVAL_DATA": 12, "PARALLEL_DIROPS": 18, "MAX_PAGES": 22}
+              "AUTO_INVAL_DATA": 12, "DO_READDIRPLUS": 13, "READDIRPLUS_AUTO": 14, "PARALLEL_DIROPS": 18, "MAX_PAGES": 22}
     newer = {"DIRECT_IO_ALLOW_MMAP": 36} if KERNEL >= (6, 6) else {}
     idmap = {"ALLOW_IDMAP": 40} if KERNEL >= (6, 12) else {}
     init_ext = 1 << 30  # only says that the reply has 64 bits

@@ -188,3 +188,25 @@ def test_deploy_wait_fails_if_a_running_host_has_no_sync(env):
             for sync in syncs:
                 sync.terminate()
                 sync.wait(10)
+
+
+def test_a_link_or_a_directory_without_history_is_not_taken_for_unchanged(env):
+    with env.cluster(1) as cluster:
+        mount = cluster.mount()
+        tree(mount.path, {"real": "good", "off/f": "1"})
+        os.symlink("real", mount / "link")
+        cluster.ctl("snapshot", "create", "s")
+        cluster.ctl("history", "off", "off", "--yes")
+        tool("sh", "-c", f"echo bad >{mount / 'link'}; echo 2 >{mount / 'off/f'}")
+        for words in ["revert", "link", "--to", "s"], ["diff", "link", "--from", "s"], ["undo", "link"]:
+            contains(text_of(cluster.ctl(*words, code=1)), "symbolic link")
+        check((mount / "link").is_symlink(), "the link is gone")
+        contains(text_of(cluster.ctl("diff", "off", "--from", "s", code=1)), "incomplete")
+
+
+def test_undo_refuses_a_part_of_a_program_that_has_written_a_file_twice(env):
+    with env.cluster(1) as cluster:
+        top = tree(cluster.mount() / "d", dict.fromkeys("abc", "old\n"))
+        tool("setsid", "--wait", "sed", "-i", "s/$/+/", *(top / name for name in "babc"))
+        contains(text_of(cluster.ctl("undo", "d", code=1)), "also changed d/a")
+        equal((top / "c").read_text(), "old+\n", "a file after the refusal")

@@ -131,7 +131,7 @@ bool store_plan_next(struct reader *plan, uint64_t depth, struct file_step *t)
 {
 	struct reader rest = *plan;
 
-	if (!file_step_next(&rest, t) || t->depth != depth)
+	if (!file_step_next(&rest, t) || t->depth != depth || t->xattrs.len > 0)
 		return false;
 	*plan = rest;
 	return true;

@@ -17,6 +17,7 @@
 #include "../../lifetime/load.h"
 #include "../../lifetime/orphan.h"
 #include "op_path.h"
+#include "op_xattr.h"
 #include "emptying.h"
 
 void store_step_set_rights(struct store *s, const struct file_step *t, struct store_inode *n)
@@ -56,7 +57,9 @@ static int run_file_steps(struct store *s, const struct fs_op *op, struct fs_res
 	struct file_step t;
 
 	for (; res->value < FS_TXN_STEPS_MAX && file_step_next(&r, &t); res->value++) {
-		const int rc = run(s, &t, &n);
+		const bool is_known = t.xattrs.len == 0 || (op->kind == FS_OP_IMPORT &&
+		                                            store_has(s, FEATURE_IMPORT_XATTRS));
+		const int rc = is_known ? run(s, &t, &n) : -EINVAL;
 
 		if (rc != 0)
 			return rc;
@@ -119,7 +122,7 @@ static int import_in_place(struct store *s, const struct file_step *t, struct st
 	return 0;
 }
 
-static int import_step(struct store *s, const struct file_step *t, struct store_inode *n)
+static int import_file(struct store *s, const struct file_step *t, struct store_inode *n)
 {
 	struct store_path p;
 	int rc = t->kind == FILE_STEP_PUT ? store_path_walk(s, t->key, &p) : -EINVAL;
@@ -133,6 +136,23 @@ static int import_step(struct store *s, const struct file_step *t, struct store_
 		return import_new(s, t, &p, n);
 	rc = store_inode_load_entry(s, &p.slot, n);
 	return rc != 0 ? rc : import_in_place(s, t, n);
+}
+
+static int import_step(struct store *s, const struct file_step *t, struct store_inode *n)
+{
+	struct reader r = reader_of(t->xattrs.p, t->xattrs.len);
+	struct fs_str name, value;
+	int rc = import_file(s, t, n);
+
+	while (rc == 0 && file_step_next_xattr(&r, &name, &value)) {
+		const struct fs_op set = {FS_OP_SETXATTR, .ino = n->attr.ino,
+		                          .xattr = {name, value.p, value.len}};
+
+		rc = store_is_owner_xattr(name) ? -EPERM
+		                                : store_op_setxattr(s, &set, &(struct fs_result){});
+	}
+	return rc != 0 || t->xattrs.len == 0 ? rc
+	                                     : store_inode_load(s, n->attr.ino, STORE_FAILED, n);
 }
 
 int store_op_import(struct store *s, const struct fs_op *op, struct fs_result *res)

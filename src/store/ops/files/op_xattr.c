@@ -20,8 +20,6 @@
 #include "../../records/authors.h"
 #include "../../sessions/session.h"
 
-#define READ_ONLY_PREFIX FS_STR("user.raft.")
-
 /* ---- the two attributes that give a file an owning session or a time to live ---- */
 
 static bool is_ttl(struct fs_str name)
@@ -122,7 +120,7 @@ static int check_set(const struct fs_op *op)
 
 	if (rc != 0)
 		return rc;
-	if (fs_str_has_prefix(op->xattr.name, READ_ONLY_PREFIX))
+	if (fs_str_has_prefix(op->xattr.name, FS_STR(FS_XATTR_PREFIX)))
 		return -EPERM;
 	if ((op->flags & FS_F_EXCL) != 0 && (op->flags & FS_F_MUST_EXIST) != 0)
 		return -EINVAL;
@@ -154,7 +152,7 @@ int store_op_removexattr(struct store *s, const struct fs_op *op, struct fs_resu
 
 	if (store_is_owner_xattr(op->xattr.name))
 		return change_owner_xattr(s, op, res);
-	if (rc == 0 && fs_str_has_prefix(op->xattr.name, READ_ONLY_PREFIX))
+	if (rc == 0 && fs_str_has_prefix(op->xattr.name, FS_STR(FS_XATTR_PREFIX)))
 		rc = -EPERM;
 	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
 		return rc;
