@@ -3,7 +3,6 @@
 #ifndef RFS_FUSE_DAEMON_H
 #define RFS_FUSE_DAEMON_H
 
-#include <stdbool.h>
 #include "../src/base/err.h"
 
 /* Continue in a child process. The parent exits in this function and does not return. Call it

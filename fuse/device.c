@@ -234,12 +234,11 @@ static void on_poll_turn(uv_idle_t *handle)
 	serve_turn(linux_mount_of(handle->data));
 }
 
-static void on_readable(uv_poll_t *handle, int status, int events)
+static void on_readable(uv_poll_t *handle, int status, int)
 {
 	struct linux_mount *m = linux_mount_of(handle->data);
 
 	(void)status; /* ignored: read_request() returns the same error */
-	(void)events;
 	if (m->device.poll_until_ns == 0) /* otherwise on_poll_turn() reads */
 		serve_turn(m);
 }

@@ -84,9 +84,8 @@ void protocol_raise_page_limit(struct fuse_protocol *p)
 
 /* ---- INIT ---- */
 
-void protocol_on_init(void *userdata, struct fuse_conn_info *conn)
+void protocol_on_init(void *, struct fuse_conn_info *conn)
 {
-	(void)userdata;
 	conn->max_read = FS_READ_BYTES_MAX; /* libfuse compares this with the mount option */
 }
 

@@ -144,11 +144,10 @@ static void unmount_work(uv_work_t *work)
 		log_warn("cannot unmount %s: %s", m->core.mountpoint, rfs_strerror(rc));
 }
 
-static void unmount_done(uv_work_t *work, int status)
+static void unmount_done(uv_work_t *work, int)
 {
 	struct linux_mount *m = linux_mount_of(work->data);
 
-	(void)status;
 	m->unmounting = false;
 	(void)uv_timer_start(&m->stop_timer, on_stop_timer, STOP_GRACE_MS, 0);
 	close_if_idle(&m->core);

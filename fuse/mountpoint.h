@@ -8,7 +8,6 @@
 #ifndef RFS_FUSE_MOUNTPOINT_H
 #define RFS_FUSE_MOUNTPOINT_H
 
-#include <stdbool.h>
 #include "../src/base/err.h"
 
 #define MOUNTPOINT_PATH_MAX 4096

@@ -2,7 +2,6 @@
 #ifndef RFS_FUSE_OPTIONS_H
 #define RFS_FUSE_OPTIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../src/base/err.h"
 #include "option_list.h"

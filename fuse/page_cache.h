@@ -3,7 +3,6 @@
 #ifndef RFS_FUSE_PAGE_CACHE_H
 #define RFS_FUSE_PAGE_CACHE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../src/base/buf.h"
 

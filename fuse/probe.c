@@ -28,13 +28,11 @@ static void on_closed(uv_handle_t *h)
 	free(p);
 }
 
-static void on_answer(uv_poll_t *poll, int status, int events)
+static void on_answer(uv_poll_t *poll, int, int)
 {
 	struct probe *p = poll->data;
 	int code = subprocess_wait(p->child);
 
-	(void)status;
-	(void)events;
 	uv_close((uv_handle_t *)&p->poll, on_closed);
 	p->done(p->ctx, code >= 0 && code <= 128 ? -code : -EIO);
 }

@@ -45,11 +45,10 @@ static void clear_timeouts(const struct iovec *body)
 	}
 }
 
-static void on_deadline(int signal_number)
+static void on_deadline(int)
 {
 	const struct iovec *body = unwritten;
 
-	(void)signal_number;
 	is_late = true;
 	if (body != NULL)
 		clear_timeouts(body);

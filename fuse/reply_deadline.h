@@ -9,7 +9,6 @@
 #ifndef RFS_FUSE_REPLY_DEADLINE_H
 #define RFS_FUSE_REPLY_DEADLINE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/uio.h>
 

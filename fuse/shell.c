@@ -16,15 +16,13 @@
 
 /* ---- time ---- */
 
-static uint64_t now_ms(const struct mount *m)
+static uint64_t now_ms(const struct mount *)
 {
-	(void)m;
 	return clock_mono_ms();
 }
 
-static uint64_t date_ns(const struct mount *m)
+static uint64_t date_ns(const struct mount *)
 {
-	(void)m;
 	return clock_real_ns();
 }
 
@@ -44,11 +42,10 @@ static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms
 
 /* Read the coarse clock, which advances with the kernel's ticks. The kernel expires cached names and attributes by
  * these ticks. */
-static uint64_t kernel_now_ms(const struct mount *m)
+static uint64_t kernel_now_ms(const struct mount *)
 {
 	struct timespec t;
 
-	(void)m;
 	rfs_check(clock_gettime(CLOCK_MONOTONIC_COARSE, &t) == 0);
 	return (uint64_t)fs_time_ns(t) / 1000000u;
 }
@@ -83,11 +80,10 @@ static void remove_pages_work(uv_work_t *work)
 		probe_stat((const char *)pages->stat_path.data);
 }
 
-static void remove_pages_done(uv_work_t *work, int status)
+static void remove_pages_done(uv_work_t *work, int)
 {
 	struct linux_mount *m = linux_mount_of(work->data);
 
-	(void)status;
 	if (m->core.closing)
 		uv_close((uv_handle_t *)&m->timers[MOUNT_TIMER_PAGES], m->pages_closed);
 	pages_note_removed(&m->core);

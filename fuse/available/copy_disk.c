@@ -60,11 +60,10 @@ static void close_dir(void *dir)
 	(void)closedir(dir);
 }
 
-static int open_dir(void *ctx, const char *path, void **dir, struct rfs_err *err)
+static int open_dir(void *, const char *path, void **dir, struct rfs_err *err)
 {
 	int rc = fsdir_make(path, err);
 
-	(void)ctx;
 	if (rc != 0)
 		return rc;
 	*dir = opendir(path);
@@ -131,17 +130,15 @@ static int create_file(void *dir, const char *name, FILE **out)
 	return *out == NULL ? -errno : 0;
 }
 
-static int sync_file(void *dir, FILE *out)
+static int sync_file(void *, FILE *out)
 {
-	(void)dir;
 	return fdatasync(fileno(out)) != 0 ? -errno : 0;
 }
 
-static bool has_name(void *dir, FILE *out)
+static bool has_name(void *, FILE *out)
 {
 	struct stat st;
 
-	(void)dir;
 	return fstat(fileno(out), &st) == 0 && st.st_nlink > 0;
 }
 

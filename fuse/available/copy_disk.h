@@ -6,7 +6,6 @@
 #ifndef RFS_FUSE_AVAILABLE_COPY_DISK_H
 #define RFS_FUSE_AVAILABLE_COPY_DISK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include "../../src/base/err.h"

@@ -24,9 +24,8 @@ static uint64_t now_ms(void *loop)
 	return uv_now(loop);
 }
 
-static time_t date_s(void *loop)
+static time_t date_s(void *)
 {
-	(void)loop;
 	return (time_t)(clock_real_ns() / 1000000000u);
 }
 
@@ -75,11 +74,10 @@ static void run_job(uv_work_t *request)
 	job->work(job->arg);
 }
 
-static void on_job_done(uv_work_t *request, int status)
+static void on_job_done(uv_work_t *request, int)
 {
 	struct loop_job *job = (struct loop_job *)request;
 
-	(void)status;
 	job->done(job->arg);
 	free(job);
 }

@@ -4,7 +4,6 @@
 #ifndef RFS_FUSE_CORE_SHELL_H
 #define RFS_FUSE_CORE_SHELL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../../src/base/buf.h"

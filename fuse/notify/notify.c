@@ -381,20 +381,18 @@ static void on_child_exit(uv_process_t *p, int64_t status, int term_signal)
 	close_child(c);
 }
 
-static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *b)
+static void on_alloc(uv_handle_t *h, size_t, uv_buf_t *b)
 {
 	struct child *c = h->data;
 
-	(void)suggested;
 	*b = uv_buf_init((char *)&c->reply + c->n_received,
 	                 (unsigned)(sizeof(c->reply) - c->n_received));
 }
 
-static void on_read(uv_stream_t *s, ssize_t got, const uv_buf_t *b)
+static void on_read(uv_stream_t *s, ssize_t got, const uv_buf_t *)
 {
 	struct child *c = s->data;
 
-	(void)b;
 	if (got < 0) { /* the notifier is ending: libuv will call on_child_exit() */
 		(void)uv_read_stop(s);
 		return;

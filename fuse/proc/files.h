@@ -11,7 +11,6 @@
 #ifndef RFS_FUSE_PROC_FILES_H
 #define RFS_FUSE_PROC_FILES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <sys/types.h>

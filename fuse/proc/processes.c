@@ -123,11 +123,10 @@ static bool has_mapping(const struct mount *m, pid_t tid, uint64_t ino)
 
 /* ---- parents and descendants ---- */
 
-static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent)
+static bool get_ids(const struct mount *, pid_t tid, pid_t *process, pid_t *parent)
 {
 	char text[512];
 
-	(void)m;
 	if (tid <= 0 || !proc_read_file(tid, "status", text, sizeof(text)))
 		return false;
 	*process = (pid_t)proc_number(text, "\nTgid:", 10);
@@ -209,12 +208,11 @@ static int open_newest(void)
 
 /* Returns the id of the newest thread, or 0 if it is unknown. That id is the last number in
  * /proc/sys/kernel/ns_last_pid and in /proc/loadavg. The file in /proc stays open, because `raftctl top` asks often. */
-static pid_t find_newest(const struct mount *m)
+static pid_t find_newest(const struct mount *)
 {
 	static int fd = -1;
 	char text[128] = " ";
 
-	(void)m;
 	if (fd < 0)
 		fd = open_newest();
 	return pread(fd, text + 1, sizeof(text) - 2, 0) > 0
@@ -224,11 +222,10 @@ static pid_t find_newest(const struct mount *m)
 
 /* ---- programs ---- */
 
-static bool get_name(const struct mount *m, pid_t tid, char name[SOURCE_PROGRAM_BYTES])
+static bool get_name(const struct mount *, pid_t tid, char name[SOURCE_PROGRAM_BYTES])
 {
 	const char *text = threads_read(tid, THREAD_COMM);
 
-	(void)m;
 	if (text == NULL)
 		return false;
 	memset(name, 0, SOURCE_PROGRAM_BYTES);
@@ -268,12 +265,11 @@ static long number_after(const char *text, unsigned n_fields)
 /* Whether the process is a forked worker; see mount_processes.is_worker. Reading `exe` and `stat` in /proc could block
  * during execve(2) (files.h). That cannot happen here, because the process's only thread waits for the mount in another
  * system call. */
-static bool is_worker(const struct mount *m, pid_t pid)
+static bool is_worker(const struct mount *, pid_t pid)
 {
 	char text[4096];
 	const char *at = threads_read(pid, THREAD_STATUS);
 
-	(void)m;
 	if (at == NULL || proc_number(at, "\nThreads:", 10) != 1 || may_be_shell(pid) ||
 	    !proc_read_file(pid, "stat", text, sizeof(text)))
 		return false;
@@ -313,11 +309,10 @@ static uint32_t id_for_files(const char *line)
 
 /* Get the user and the group of `tid`. They stay unknown for a thread of the kernel, such as its NFS
  * server, because /proc shows root while that thread acts for another user. */
-static void find_user(const struct mount *m, pid_t tid, struct requester *who)
+static void find_user(const struct mount *, pid_t tid, struct requester *who)
 {
 	const char *status, *uids, *gids;
 
-	(void)m;
 	if (threads_ask_user(tid, who) || (status = threads_read(tid, THREAD_STATUS)) == NULL ||
 	    strstr(status, "\nKthread:\t1") != NULL)
 		return;
@@ -335,12 +330,11 @@ bool caller_is_always_visible(void)
 	       st.st_ino == HOST_PID_NAMESPACE_INO;
 }
 
-static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
+static bool get_groups(const struct mount *, pid_t tid, struct buf *gids)
 {
 	const char *status = threads_read(tid, THREAD_STATUS);
 	const char *text = status != NULL ? strstr(status, "\nGroups:") : NULL;
 
-	(void)m;
 	if (text == NULL)
 		return false;
 	text += strlen("\nGroups:");
@@ -354,9 +348,8 @@ static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
 	}
 }
 
-static const char *find_user_name(const struct mount *m, uid_t uid)
+static const char *find_user_name(const struct mount *, uid_t uid)
 {
-	(void)m;
 	return local_source_user(uid);
 }
 
@@ -368,11 +361,10 @@ static uint64_t signal_bit(int signal_number)
 }
 
 /* An exiting thread frees its memory before it closes its files, so `statm` then shows the size 0. */
-static bool is_exiting(const struct mount *m, pid_t tid)
+static bool is_exiting(const struct mount *, pid_t tid)
 {
 	char sizes[8];
 
-	(void)m;
 	return tid > 0 && proc_read_file(tid, "statm", sizes, sizeof(sizes)) && sizes[0] == '0';
 }
 
@@ -391,7 +383,7 @@ static bool is_in_foreground(pid_t tid)
 	       number_after(strrchr(text, ')'), STAT_TERMINAL_GROUP_AFTER_NAME);
 }
 
-static enum caller_signals read_signals(const struct mount *m, pid_t tid)
+static enum caller_signals read_signals(const struct mount *, pid_t tid)
 {
 	/* These end no process, even without a handler. */
 	const uint64_t harmless = signal_bit(SIGCHLD) | signal_bit(SIGCONT) | signal_bit(SIGURG) |
@@ -400,7 +392,6 @@ static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 	const char *status = threads_read(tid, THREAD_STATUS);
 	uint64_t pending, handled;
 
-	(void)m;
 	if (status == NULL || strstr(status, "\nSigPnd:") == NULL)
 		return CALLER_UNKNOWN;
 	/* In these masks of signals, bit n - 1 stands for signal n. */
@@ -434,13 +425,12 @@ static bool has_run_since(pid_t tid, uint64_t *cpu_ns)
 /* Whether thread `tid` has certainly processed the mount's latest reply. That is so if the thread has exited, is
  * stopped, is in an interruptible sleep, or has run for a while since the call that set *cpu_ns. None of these can
  * happen between the write of a reply and its processing. */
-static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
+static bool has_handled_reply(const struct mount *, pid_t tid, uint64_t *cpu_ns)
 {
 	static const char field[] = "\nState:\t";
 	const char *state;
 	char text[256];
 
-	(void)m;
 	/* An unreadable status does not prove that the thread has exited, because /proc may hide it. */
 	if (!proc_read_file(tid, "status", text, sizeof(text)))
 		return proc_has_ended(tid);
@@ -490,11 +480,10 @@ static long await_system_call(pid_t tid, uint64_t args[CALL_ARGS])
 	return -1;
 }
 
-static uint64_t find_copy_length(const struct mount *m, pid_t tid)
+static uint64_t find_copy_length(const struct mount *, pid_t tid)
 {
 	uint64_t args[CALL_ARGS] = {0};
 
-	(void)m;
 	return await_system_call(tid, args) == SYS_copy_file_range ? args[4] : 0;
 }
 
@@ -547,12 +536,11 @@ static enum call_kind find_call_kind(const struct mount *, pid_t tid)
 	}
 }
 
-static bool tests_writing(const struct mount *m, pid_t tid)
+static bool tests_writing(const struct mount *, pid_t tid)
 {
 	uint64_t args[CALL_ARGS] = {0};
 	long number = await_system_call(tid, args);
 
-	(void)m;
 #ifdef SYS_access
 	if (number == SYS_access)
 		return (args[1] & W_OK) != 0;
@@ -604,11 +592,10 @@ static enum process_answer reads_at_offset(const struct mount *m, pid_t tid, uin
 	               : PROCESS_YES;
 }
 
-static bool opens_by_handle(const struct mount *m, pid_t tid)
+static bool opens_by_handle(const struct mount *, pid_t tid)
 {
 	char text[16];
 
-	(void)m;
 	return proc_read_file(tid, "syscall", text, sizeof(text)) &&
 	       strtol(text, NULL, 10) == SYS_open_by_handle_at;
 }

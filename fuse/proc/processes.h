@@ -3,7 +3,6 @@
 #ifndef RFS_FUSE_PROCESSES_H
 #define RFS_FUSE_PROCESSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../core/shell.h"

@@ -3,7 +3,6 @@
 #ifndef RFS_FUSE_NOTIFY_WATCHED_H
 #define RFS_FUSE_NOTIFY_WATCHED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

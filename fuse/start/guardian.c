@@ -137,12 +137,11 @@ static bool check_guardian(void)
 	return waitpid(guardian_pid, NULL, WNOHANG) == 0 && kill(guardian_pid, ALIVE_SIGNAL) == 0;
 }
 
-static void on_tick(uv_timer_t *tick)
+static void on_tick(uv_timer_t *)
 {
 	static uint64_t last_ms, paused_ms;
 	const uint64_t now_ms = clock_mono_ms();
 
-	(void)tick;
 	paused_ms +=
 	        last_ms != 0 && now_ms - last_ms > 2 * (uint64_t)TICK_MS ? now_ms - last_ms : 0;
 	last_ms = now_ms;
@@ -289,14 +288,11 @@ static struct accept_pause listener_pause;
  *
  * The accepted socket stays open on purpose. The new raftfs waits until the exit closes it, and then connects to the
  * guardian. */
-static void on_next_raftfs(uv_poll_t *readable, int status, int events)
+static void on_next_raftfs(uv_poll_t *, int, int)
 {
 	pid_t pid;
 	const int channel = handover_accept(listener, &pid);
 
-	(void)readable;
-	(void)status;
-	(void)events;
 	if (channel >= 0)
 		(void)raise(SIGUSR1);
 	else if (accept_must_pause(channel))

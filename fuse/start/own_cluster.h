@@ -4,8 +4,6 @@
 #ifndef RFS_FUSE_START_OWN_CLUSTER_H
 #define RFS_FUSE_START_OWN_CLUSTER_H
 
-#include <stdbool.h>
-
 struct config;
 
 /* Whether the current user created the cluster and runs all of its nodes. The function checks who owns each node's data

@@ -206,14 +206,13 @@ static int check_successor(const struct candidate *c, struct rfs_err *err)
 	return 0;
 }
 
-static void on_message(uv_poll_t *readable, int status, int events)
+static void on_message(uv_poll_t *readable, int status, int)
 {
 	struct candidate *c = readable->data;
 	const enum handover_kind next = c->has_asked ? HANDOVER_PAUSE : HANDOVER_PREPARE;
 	struct rfs_err err = {0};
 
 	(void)status; /* ignored, because handover_receive() gets the same error */
-	(void)events;
 	(void)uv_poll_stop(readable);
 	if (handover_receive(c->channel, next, NULL, 0, 0, &err) != 0 ||
 	    check_successor(c, &err) != 0) {
@@ -292,15 +291,13 @@ static void add_candidate(struct program *p, int channel, pid_t pid)
 
 static struct accept_pause listener_pause;
 
-static void on_connection(uv_poll_t *listener, int status, int events)
+static void on_connection(uv_poll_t *listener, int, int)
 {
 	struct program *p = listener->data;
 	const char *refusal;
 	pid_t pid = 0;
 	int channel = handover_accept(p->listener_fd, &pid);
 
-	(void)status;
-	(void)events;
 	if (accept_must_pause(channel))
 		accept_pause_start(&listener_pause);
 	if (channel < 0)

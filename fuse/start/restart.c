@@ -20,7 +20,7 @@ static bool is_restarting;
 
 /* Exit without saving the open files and locks. The next process then continues the mount in the same way as after a
  * crash. */
-static _Noreturn void exit_without_state(const struct program *p, const char *why)
+[[noreturn]] static void exit_without_state(const struct program *p, const char *why)
 {
 	log_error("the open files and locks in %s are lost in this restart: %s", p->mountpoint,
 	          why);

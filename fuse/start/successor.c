@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <stdnoreturn.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -254,7 +253,7 @@ int successor_check_options(struct program *p)
 
 /* Report that the handover failed, and exit immediately. Cleaning up could close the session with the cluster, which
  * the old process still uses. A node in this process needs no clean shutdown. */
-static noreturn void give_up(const struct program *p, const char *why)
+[[noreturn]] static void give_up(const struct program *p, const char *why)
 {
 	daemon_fail(refuse(p, why));
 	_exit(EXIT_NOT_TAKEN);

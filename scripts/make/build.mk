@@ -4,7 +4,7 @@
 
 MAINS    := src/raftd/main.c src/raftctl/main.c fuse/start/main.c
 LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c src/*/*/*.c src/*/*/*/*.c fuse/*.c fuse/*/*.c fuse/*/*/*.c))
-LIB_OBJ  := $(LIB_SRC:%.c=$(B)/%.o) $(patsubst %.cc,$(B)/%.o,$(wildcard vendor/*/*.cc)) $(B)/src/metrics/page.o
+LIB_OBJ  := $(LIB_SRC:%.c=$(B)/%.o) $(patsubst %.cc,$(B)/%.o,$(wildcard vendor/*/*.cc))
 LIB      := $(B)/libraftfs.a
 PROGRAMS := $(BIN)/raftd $(BIN)/raftctl $(BIN)/raftfs
 HELPER   := $(BIN)/mount.raftfs
@@ -54,11 +54,6 @@ $(SUPPORT): $(SUPPORT_OBJ)
 $(LIB) $(SUPPORT):
 	@echo '  AR   $@'; rm -f $@
 	$(Q)$(AR) rcs $@ $^
-
-# The page that each node serves, as an object with its bytes.
-$(B)/src/metrics/page.o: src/metrics/page.html
-	@mkdir -p $(@D)
-	$(Q)$(LD) -r -b binary -z noexecstack -o $@ $<
 
 # Before anything is compiled: are the libraries new enough?
 $(B)/libraries.ok: scripts/check-libraries.sh | compiler

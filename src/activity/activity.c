@@ -12,7 +12,7 @@
 #define COUNTS_FIELDS(c) FIELD(c.of[0]), FIELD(c.of[1]), FIELD(c.of[2]), FIELD(c.of[3]), FIELD(c.of[4]), \
 	FIELD(c.of[5]), FIELD(c.of[6])
 /* NOLINTEND(bugprone-macro-parentheses) */
-_Static_assert(ACTIVITY_COLUMNS == 7, "COUNTS_FIELDS() lists all columns");
+static_assert(ACTIVITY_COLUMNS == 7, "COUNTS_FIELDS() lists all columns");
 
 #define STRUCT activity_row
 static const struct field row[] = {

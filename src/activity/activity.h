@@ -34,7 +34,7 @@ struct activity_counts {
 };
 
 /* How a program reaches the cluster. The numbers are part of the protocol. */
-enum activity_way {
+enum activity_way : uint32_t {
 	ACTIVITY_BY_MOUNT = 0,
 	ACTIVITY_BY_ETCD = 1,
 	ACTIVITY_BY_CLIENT = 2, /* raftctl, or a mount that does not count for itself */
@@ -42,7 +42,7 @@ enum activity_way {
 
 /* A process, or the short-lived processes of one name that one parent starts. Members that are not known are 0 or "". */
 struct activity_program {
-	uint32_t way;                   /* enum activity_way */
+	enum activity_way way;
 	char host[ACTIVITY_HOST_BYTES]; /* "": that of the sample */
 	char name[SOURCE_PROGRAM_BYTES], user[SOURCE_USER_BYTES];
 	uint32_t pid;

@@ -156,11 +156,10 @@ struct old_file {
 	struct archive_entry *wanted;
 };
 
-static int remove_unwanted_xattr(void *old_file, const char *name, const void *value, size_t len)
+static int remove_unwanted_xattr(void *old_file, const char *name, const void *, size_t len)
 {
 	const struct old_file *f = old_file;
 
-	(void)value;
 	return archive_find_xattr(f->wanted, name, &len) == NULL
 	               ? xattrs_remove(f->cluster, f->ino, name)
 	               : 0;

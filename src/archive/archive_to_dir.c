@@ -235,12 +235,11 @@ static int close_existing_top(const struct copying *x)
 	               : -errno;
 }
 
-static int open_dir(struct copying *x, struct archive_entry *top)
+static int open_dir(struct copying *x, struct archive_entry *)
 {
 	uv_fs_t list;
 	int n = uv_fs_scandir(NULL, &list, x->path, 0, NULL);
 
-	(void)top;
 	uv_fs_req_cleanup(&list);
 	if (n > 0 && x->only == NULL)
 		return failure_set(&x->failure, -EIO,

@@ -58,11 +58,10 @@ static int close_output(struct archive *a, void *out)
 	                                                              : fail_output(a, out);
 }
 
-static int free_output(struct archive *a, void *output)
+static int free_output(struct archive *, void *output)
 {
 	struct tar_output *out = output;
 
-	(void)a;
 	archive_file_drop(&out->file);
 	(void)ZSTD_freeCCtx(out->zstd);
 	free(out);
@@ -198,10 +197,8 @@ static void add_holes(struct archive_entry *e, int fd)
 	(void)archive_read_free(disk);
 }
 
-static int write_to_tar(struct copying *x, void *ctx, const void *p, size_t n, off_t at)
+static int write_to_tar(struct copying *x, void *, const void *p, size_t n, off_t)
 {
-	(void)ctx;
-	(void)at;
 	return archive_write_data(x->archive, p, n) < 0 ? archive_failed(x) : 0;
 }
 
@@ -218,11 +215,10 @@ static int add_to_tar(struct copying *x, struct archive_entry *e, const struct c
 	                                : status;
 }
 
-static int close_tar(struct copying *x, struct archive_entry *top)
+static int close_tar(struct copying *x, struct archive_entry *)
 {
 	int rc;
 
-	(void)top;
 	if (archive_write_close(x->archive) != ARCHIVE_OK)
 		return archive_failed(x);
 	if (archive_write_close(x->stream->packer) != ARCHIVE_OK || x->write_error != 0) {

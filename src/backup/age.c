@@ -196,7 +196,7 @@ FILE *age_decrypt(int identity, int from, bool may_ask, struct rfs_err *err)
 {
 	char *argv[] = {"age", "--decrypt", "--identity", "/dev/fd/3", NULL};
 
-	_Static_assert(KEY_FD == 3, "argv names KEY_FD");
+	static_assert(KEY_FD == 3, "argv names KEY_FD");
 	return open_stream(argv, from, identity, !may_ask, err);
 }
 

@@ -3,7 +3,6 @@
 #ifndef RFS_BACKUP_AGE_H
 #define RFS_BACKUP_AGE_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include "../base/buf.h"
 #include "../base/err.h"

@@ -9,7 +9,6 @@
 #define RFS_BACKUP_BACKUP_DIR_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/err.h"

@@ -3,7 +3,6 @@
 #ifndef RFS_BACKUP_BACKUP_PLAN_H
 #define RFS_BACKUP_BACKUP_PLAN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../base/buf.h"
 #include "../base/err.h"

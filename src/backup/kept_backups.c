@@ -24,11 +24,10 @@ void kept_backups_read(struct kept_backups *kept, const char *settings_dir)
 			kept->n++;
 }
 
-static int drop_empty_dirs(const void *unused, void *result)
+static int drop_empty_dirs(const void *, void *result)
 {
 	struct kept_backups *kept = result;
 
-	(void)unused;
 	for (size_t i = kept->n; i-- > 0;) {
 		struct backup_list list = {0};
 		const int rc = backup_dir_list(kept->dirs[i], NULL, &list, &(struct rfs_err){0});

@@ -4,7 +4,6 @@
 #ifndef RFS_BACKUP_RCLONE_H
 #define RFS_BACKUP_RCLONE_H
 
-#include <stdbool.h>
 #include "../base/buf.h"
 #include "../base/err.h"
 

@@ -2,6 +2,7 @@
 #include "buf.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,8 +23,10 @@ void buf_clear(struct buf *b)
 
 void buf_grow(struct buf *b, size_t n)
 {
-	rfs_check(n <= SIZE_MAX - b->len);
-	b->data = mem_grow(b->data, &b->cap, b->len + n, 1);
+	size_t need;
+
+	rfs_check(!ckd_add(&need, b->len, n));
+	b->data = mem_grow(b->data, &b->cap, need, 1);
 }
 
 void buf_put(struct buf *b, const void *p, size_t n)

@@ -3,7 +3,6 @@
 #ifndef RFS_BASE_BUF_H
 #define RFS_BASE_BUF_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,13 +6,13 @@
 #include <stdlib.h>
 #include "log.h"
 
-noreturn void rfs_check_failed(const char *expr, const char *file, int line)
+[[noreturn]] void rfs_check_failed(const char *expr, const char *file, int line)
 {
 	log_error("internal error: assertion failed: %s (%s:%d)", expr, file, line);
 	abort();
 }
 
-noreturn void rfs_die(const char *fmt, ...)
+[[noreturn]] void rfs_die(const char *fmt, ...)
 {
 	char text[512];
 	va_list ap;

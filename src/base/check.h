@@ -5,11 +5,10 @@
 #define RFS_BASE_CHECK_H
 
 #include <stdint.h>
-#include <stdnoreturn.h>
 
-noreturn void rfs_check_failed(const char *expr, const char *file, int line);
+[[noreturn]] void rfs_check_failed(const char *expr, const char *file, int line);
 /* Log a message and end the process, because it cannot continue, for example without memory. */
-noreturn void rfs_die(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] void rfs_die(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 #define rfs_check(expr) ((expr) ? (void)0 : rfs_check_failed(#expr, __FILE__, __LINE__))
 

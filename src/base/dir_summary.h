@@ -2,8 +2,6 @@
 #ifndef RFS_BASE_DIR_SUMMARY_H
 #define RFS_BASE_DIR_SUMMARY_H
 
-#include <stdbool.h>
-
 #define DIR_SUMMARY_BYTES 512
 
 /* Write a printable list of the entries of the directory `path`, such as "a, b, c and 7 more", to `summary`. `path` is

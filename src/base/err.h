@@ -6,8 +6,6 @@
 #ifndef RFS_BASE_ERR_H
 #define RFS_BASE_ERR_H
 
-#include <stdbool.h>
-
 enum rfs_code {
 	RFS_ECORRUPT = -1000, /* data from disk or network has a wrong checksum or format */
 	RFS_EPROTO = -1001,   /* a peer violated the protocol */

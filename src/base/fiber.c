@@ -47,7 +47,7 @@ struct fiber {
 };
 
 /* Passes the fiber to run_functions(), because makecontext() cannot pass a pointer portably. */
-static _Thread_local struct fiber *entered;
+static thread_local struct fiber *entered;
 
 static void note_arrival(void *fake_stack, struct side *from)
 {

@@ -3,8 +3,6 @@
 #ifndef RFS_BASE_FIBER_H
 #define RFS_BASE_FIBER_H
 
-#include <stdbool.h>
-
 struct fiber;
 
 struct fiber *fiber_new(void);

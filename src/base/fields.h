@@ -4,7 +4,6 @@
 #ifndef RFS_BASE_FIELDS_H
 #define RFS_BASE_FIELDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "buf.h"

@@ -2,7 +2,6 @@
 #ifndef RFS_BASE_FILE_SYSTEM_H
 #define RFS_BASE_FILE_SYSTEM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Get the type of the file system that contains `path`, or "" if it is not known. */

@@ -2,7 +2,6 @@
 #ifndef RFS_BASE_FILES_H
 #define RFS_BASE_FILES_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Read the first `size` - 1 bytes of a file into `text`, and append a NUL. Returns the number of

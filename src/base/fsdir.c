@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <stdbool.h>
 #include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,6 @@
 #ifndef RFS_BASE_LOG_H
 #define RFS_BASE_LOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum log_level {

@@ -3,7 +3,6 @@
 #ifndef RFS_BASE_LOG_REPEATS_H
 #define RFS_BASE_LOG_REPEATS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The most (host, cause) pairs that are remembered. If the table is full, a new pair replaces the oldest. */

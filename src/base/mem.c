@@ -2,6 +2,7 @@
 #include "mem.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,16 +54,14 @@ void *mem_realloc(void *p, size_t size)
 
 void *mem_grow(void *p, size_t *cap, size_t need, size_t size)
 {
-	size_t want = *cap > 0 ? *cap : 8;
+	size_t want = *cap > 0 ? *cap : 8, bytes;
 
 	if (need <= *cap)
 		return p;
-	while (want < need) {
-		rfs_check(want <= SIZE_MAX / 2);
-		want *= 2;
-	}
-	rfs_check(want <= SIZE_MAX / size);
-	p = mem_realloc(p, want * size);
+	while (want < need)
+		rfs_check(!ckd_mul(&want, want, 2));
+	rfs_check(!ckd_mul(&bytes, want, size));
+	p = mem_realloc(p, bytes);
 	*cap = want;
 	return p;
 }

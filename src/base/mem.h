@@ -5,7 +5,6 @@
 #ifndef RFS_BASE_MEM_H
 #define RFS_BASE_MEM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 void *mem_alloc(size_t size);            /* not zeroed */

@@ -3,7 +3,6 @@
 #define RFS_BASE_NO_ROOM_H
 
 #include <errno.h>
-#include <stdbool.h>
 
 /* Whether `code` means that the disk or a quota is full. A copy-on-write file system can return these errors from any
  * call that modifies it, even from an overwrite, a sync, a rename or an unlink. */

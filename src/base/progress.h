@@ -2,7 +2,6 @@
 #ifndef RFS_BASE_PROGRESS_H
 #define RFS_BASE_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct progress {

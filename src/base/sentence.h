@@ -13,7 +13,6 @@
 #define RFS_BASE_SENTENCE_H
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include "shell_line.h"
 
 /* Like vasprintf(), but escapes each %s argument that would be dangerous in a shell. Print the result with

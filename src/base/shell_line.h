@@ -15,7 +15,6 @@
 #ifndef RFS_BASE_SHELL_LINE_H
 #define RFS_BASE_SHELL_LINE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "buf.h"

@@ -33,7 +33,7 @@ struct spares {
 	void *stacks[CLASSES][STACK_BLOCKS];
 };
 
-static _Thread_local struct spares *spares; /* NULL: the cache is disabled in this thread */
+static thread_local struct spares *spares; /* NULL: the cache is disabled in this thread */
 
 void spares_enable(void)
 {

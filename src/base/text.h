@@ -4,7 +4,6 @@
 #define RFS_BASE_TEXT_H
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include "buf.h"

@@ -22,7 +22,6 @@
 #ifndef RFS_CLIENT_CLIENT_H
 #define RFS_CLIENT_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/err.h"

@@ -210,10 +210,8 @@ static bool are_locks_valid(const struct client *c, const struct saved_client *s
 
 /* ---- loading ---- */
 
-static void ignore_result(void *ctx, const struct fs_result *res)
+static void ignore_result(void *, const struct fs_result *)
 {
-	(void)ctx;
-	(void)res;
 }
 
 static struct client_req *find_loaded(struct client *c, uint64_t number)

@@ -69,10 +69,8 @@ static void on_unlocked(void *holder, const struct fs_result *res)
 	end_with(h, res->err);
 }
 
-static void ignore_result(void *ctx, const struct fs_result *res)
+static void ignore_result(void *, const struct fs_result *)
 {
-	(void)ctx;
-	(void)res;
 }
 
 /* ---- checking ---- */

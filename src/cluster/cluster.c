@@ -17,23 +17,20 @@
 
 /* ---- a cluster without a machine ---- */
 
-static _Thread_local uint64_t skipped_ms;
+static thread_local uint64_t skipped_ms;
 
-static uint64_t read_skipped_time(void *ctx)
+static uint64_t read_skipped_time(void *)
 {
-	(void)ctx;
 	return skipped_ms;
 }
 
-static void skip_wait(void *ctx, uint64_t ms)
+static void skip_wait(void *, uint64_t ms)
 {
-	(void)ctx;
 	skipped_ms += ms;
 }
 
-static bool is_never_interrupted(void *ctx)
+static bool is_never_interrupted(void *)
 {
-	(void)ctx;
 	return false;
 }
 

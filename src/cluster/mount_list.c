@@ -105,14 +105,13 @@ struct fetch {
 	size_t pending;
 };
 
-static void on_answer(void *ctx, int code, const char *text)
+static void on_answer(void *ctx, int code, const char *)
 {
 	struct fetch *f = ctx;
 	struct mount_list *list = f->list;
 	struct reader r = reader_of(f->answer.data, f->answer.len);
 	struct wire_mount m;
 
-	(void)text;
 	while (code == 0 && fields_next_item(&r, &wire_mount_fields, &m)) {
 		list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(m));
 		list->at[list->n++] = m;

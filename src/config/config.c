@@ -134,7 +134,7 @@ static const struct key keys[] = {
 /* clang-format on */
 
 #define N_KEYS (sizeof(keys) / sizeof(keys[0]))
-_Static_assert(N_KEYS <= KEYS_MAX, "KEYS_MAX must not be below the number of keys[]");
+static_assert(N_KEYS <= KEYS_MAX, "KEYS_MAX must not be below the number of keys[]");
 
 /* Whether the key `name`, such as "tls.ca", is directly in `table`, such as "tls". "" is the top
  * level of the cluster file. */

@@ -2,7 +2,6 @@
 #ifndef RFS_CONFIG_CONFIG_H
 #define RFS_CONFIG_CONFIG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../entry/entry.h"

@@ -7,7 +7,7 @@
 #include "paths.h"
 #include "slips.h"
 
-_Static_assert(CONFIG_PATH_MAX == PATH_MAX, "paths.h fills the paths of struct config");
+static_assert(CONFIG_PATH_MAX == PATH_MAX, "paths.h fills the paths of struct config");
 
 /* Returns the name of a character that was probably pasted into `text` by mistake, or NULL. */
 static const char *find_stray_character(const char *text)

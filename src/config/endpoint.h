@@ -2,7 +2,6 @@
 #ifndef RFS_CONFIG_ENDPOINT_H
 #define RFS_CONFIG_ENDPOINT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../entry/entry.h"

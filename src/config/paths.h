@@ -13,7 +13,6 @@
 #define RFS_CONFIG_PATHS_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 /* Make `text` absolute, and expand nothing. */
 bool config_path_as_written(const char *file, const char *text, char out[PATH_MAX]);

@@ -3,7 +3,6 @@
 #ifndef RFS_CONFIG_SLIPS_H
 #define RFS_CONFIG_SLIPS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* How the value of a key is written. */

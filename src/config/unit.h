@@ -3,7 +3,6 @@
 #ifndef RFS_CONFIG_UNIT_H
 #define RFS_CONFIG_UNIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum unit { UNIT_NONE, UNIT_BYTES, UNIT_MS, UNIT_SECONDS };

@@ -2,7 +2,6 @@
 #ifndef RFS_DATADIR_BACKUP_FILE_H
 #define RFS_DATADIR_BACKUP_FILE_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include "../base/err.h"
 #include "../entry/entry.h"

@@ -61,8 +61,8 @@ static int check_entries(struct wal *w, const struct wal_recovered *log, struct 
 
 static void describe_log(const struct wal_recovered *log, struct datadir_finding *f)
 {
-	_Static_assert(sizeof(f->cluster) == sizeof(log->identity.cluster), "cluster name");
-	_Static_assert(sizeof(f->torn_text) == sizeof(log->torn_text), "torn_text");
+	static_assert(sizeof(f->cluster) == sizeof(log->identity.cluster), "cluster name");
+	static_assert(sizeof(f->torn_text) == sizeof(log->torn_text), "torn_text");
 	memcpy(f->cluster, log->identity.cluster, sizeof(f->cluster));
 	f->node_id = log->identity.node_id;
 	f->term = log->term;

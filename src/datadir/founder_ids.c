@@ -13,7 +13,7 @@
 #include "../raft/raft.h"
 #include "paths.h"
 
-_Static_assert(CONFIG_NODES_MAX <= RAFT_MEMBERS_MAX,
+static_assert(CONFIG_NODES_MAX <= RAFT_MEMBERS_MAX,
                "the limit of voters must not be below the limit of nodes in cluster.toml");
 
 int founder_ids_read(const char *dir, struct founder_ids *out, struct rfs_err *err)

@@ -4,7 +4,6 @@
 #ifndef RFS_DATADIR_LEARNER_MARK_H
 #define RFS_DATADIR_LEARNER_MARK_H
 
-#include <stdbool.h>
 #include "../base/err.h"
 
 bool learner_mark_exists(const char *dir);

@@ -8,7 +8,6 @@
 #ifndef RFS_DATADIR_LOCK_H
 #define RFS_DATADIR_LOCK_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 #include "../base/err.h"
 #include "../model/repair_failure.h"

@@ -3,7 +3,6 @@
 #define RFS_DATADIR_PATHS_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include "../base/err.h"
 #include "../entry/entry.h"

@@ -59,7 +59,7 @@ static int write_log(const struct restoring *r, const char *dir, struct store *s
 	if (!raft_conf_set_member(&conf, id, address, false) ||
 	    !raft_conf_set_incarnation(&conf, id, opts.identity.incarnation))
 		return rfs_err_set(err, -EINVAL, "the address %s is too long", address);
-	_Static_assert(sizeof(opts.identity.cluster) >= sizeof(r->config->name), "cluster name");
+	static_assert(sizeof(opts.identity.cluster) >= sizeof(r->config->name), "cluster name");
 	memcpy(opts.identity.cluster, r->config->name, sizeof(r->config->name));
 	rc = wal_open(&wal, dir, &opts, &rec, err);
 	if (rc != 0)

@@ -8,7 +8,7 @@
 #include "../base/fsdir.h"
 #include "../base/process/subprocess.h"
 
-static _Noreturn void remove_after_parent(const char *path)
+[[noreturn]] static void remove_after_parent(const char *path)
 {
 	char byte;
 

@@ -4,7 +4,6 @@
 #define RFS_DATADIR_SCRATCH_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/types.h>
 #include "../base/err.h"
 

@@ -4,7 +4,6 @@
 #ifndef RFS_DATADIR_STOPPED_BACKUP_H
 #define RFS_DATADIR_STOPPED_BACKUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "../base/err.h"
 #include "../entry/entry.h"

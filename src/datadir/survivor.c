@@ -165,7 +165,7 @@ static void list_voters(const struct raft_conf *of, const struct raft_conf *with
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	const size_t n = raft_conf_members(of, ids);
 
-	_Static_assert(RAFT_MEMBERS_MAX <= CONFIG_NODES_MAX, "the list must hold all voters");
+	static_assert(RAFT_MEMBERS_MAX <= CONFIG_NODES_MAX, "the list must hold all voters");
 	for (size_t i = 0; i < n && list->n < CONFIG_NODES_MAX; i++)
 		if (raft_conf_is_voter(of, ids[i]) &&
 		    (without == NULL || !raft_conf_is_voter(without, ids[i])))

@@ -260,11 +260,8 @@ static bool try_entry(void *deploy, struct archive_entry *e)
 	               0;
 }
 
-static int ignore_entry(void *deploy, struct archive_entry *e, int fd)
+static int ignore_entry(void *, struct archive_entry *, int)
 {
-	(void)deploy;
-	(void)e;
-	(void)fd;
 	return 0;
 }
 

@@ -2,7 +2,6 @@
 #ifndef RFS_ENGINE_BYTES_H
 #define RFS_ENGINE_BYTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

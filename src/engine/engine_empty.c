@@ -18,9 +18,8 @@ static int empty_write(struct store_engine *e, const struct engine_layers *layer
 	return 0;
 }
 
-static void empty_reclaim(struct store_engine *e)
+static void empty_reclaim(struct store_engine *)
 {
-	(void)e;
 }
 
 static struct engine_cursor *empty_cursor_open(struct store_engine *e,
@@ -39,9 +38,8 @@ static int empty_cursor_next(struct engine_cursor *c, struct engine_bytes *key,
 	return 0;
 }
 
-static void empty_cursor_close(struct engine_cursor *c)
+static void empty_cursor_close(struct engine_cursor *)
 {
-	(void)c;
 }
 
 static void empty_close(struct store_engine *e)

@@ -13,12 +13,11 @@ struct view_engine {
 };
 
 static struct engine_cursor *view_cursor_open(struct store_engine *e,
-                                              const struct engine_snapshot *unused,
+                                              const struct engine_snapshot *,
                                               struct engine_bytes from, struct engine_bytes end)
 {
 	const struct view_engine *v = (struct view_engine *)e;
 
-	(void)unused;
 	return v->owner->vt->cursor_open(v->owner, v->snapshot, from, end);
 }
 

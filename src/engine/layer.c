@@ -16,7 +16,7 @@ struct layer_key {
 	uint32_t low;
 	uint32_t slot;
 };
-_Static_assert(ENGINE_KEY_MAX == 8 + 8 + 8 + 4 - 1, "a key and its length fill a struct layer_key");
+static_assert(ENGINE_KEY_MAX == 8 + 8 + 8 + 4 - 1, "a key and its length fill a struct layer_key");
 
 /* The memory for each slot. A merge needs room for up to half of the keys again. */
 #define SLOT_BYTES (sizeof(struct engine_record *) + sizeof(struct layer_key) * 3 / 2)

@@ -7,7 +7,7 @@
 #include <unistd.h>
 #include "../base/mem.h"
 
-static _Thread_local const char *volatile watched_mark;
+static thread_local const char *volatile watched_mark;
 
 char *rocks_abort_new_mark(const char *dir)
 {
@@ -25,9 +25,8 @@ int rocks_abort_check(const char *mark, struct rfs_err *err)
 
 /* Create the file that marks the database as damaged. Do not create it if another process sent the signal, or if memory
  * ran out, because the database may then be intact. */
-static void on_abort(int number, siginfo_t *info, void *context)
+static void on_abort(int number, siginfo_t *info, void *)
 {
-	(void)context;
 	if (watched_mark != NULL && info->si_pid == getpid() && errno != ENOMEM)
 		(void)mknod(watched_mark, S_IFREG | 0600, 0);
 	(void)raise(number);

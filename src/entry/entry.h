@@ -2,7 +2,6 @@
 #ifndef RFS_ENTRY_ENTRY_H
 #define RFS_ENTRY_ENTRY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

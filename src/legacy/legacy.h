@@ -18,7 +18,6 @@
 #ifndef RFS_LEGACY_LEGACY_H
 #define RFS_LEGACY_LEGACY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "../base/buf.h"
 #include "../entry/entry.h"

@@ -38,9 +38,8 @@
 
 /* ---- freeing removed files and their chunks ---- */
 
-static const char *note_content(struct store *s, const struct store_walk *w, void *highest)
+static const char *note_content(struct store *, const struct store_walk *w, void *highest)
 {
-	(void)s;
 	*(uint64_t *)highest = w->key.second;
 	return NULL;
 }

@@ -4,7 +4,6 @@
 #ifndef RFS_METRICS_EVENTS_H
 #define RFS_METRICS_EVENTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../base/log.h"
 

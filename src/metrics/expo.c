@@ -1,7 +1,6 @@
 /* Writes measurements in the text format that the monitoring system Prometheus reads. */
 #include "expo.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include "../base/log.h"
 #include "../base/text.h"

@@ -77,7 +77,7 @@ static enum MHD_Result send_answer(struct MHD_Connection *c, struct http_answer 
 /* Called by libmicrohttpd when a request's header has arrived, and again at the request's end. Only
  * the last call can answer the request. */
 static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c, const char *url,
-                                  const char *method, const char *version, const char *data,
+                                  const char *method, const char *, const char *,
                                   size_t *data_len, void **state)
 {
 	static char seen;
@@ -85,8 +85,6 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c, const cha
 	struct http_answer a = {.status = MHD_HTTP_OK, .type = "text/plain; charset=utf-8"};
 	struct http_request rq = {.path = url, .connection = c};
 
-	(void)version;
-	(void)data;
 	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
 	if (*state == NULL) {
 		*state = &seen;
@@ -112,13 +110,11 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c, const cha
 
 static void on_http_timer(uv_timer_t *t);
 
-static void on_connection_change(void *ctx, struct MHD_Connection *c, void **state,
+static void on_connection_change(void *ctx, struct MHD_Connection *, void **,
                                  enum MHD_ConnectionNotificationCode change)
 {
 	struct http *h = ctx;
 
-	(void)c;
-	(void)state;
 	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
 	if (change == MHD_CONNECTION_NOTIFY_STARTED)
 		h->n_connections++;
@@ -143,21 +139,18 @@ static void on_http_timer(uv_timer_t *t)
 	run_daemon(t->data);
 }
 
-static void on_poll(uv_poll_t *p, int status, int events)
+static void on_poll(uv_poll_t *p, int, int)
 {
-	(void)status;
-	(void)events;
 	run_daemon(p->data);
 }
 
 /* libmicrohttpd does not get the listening socket, because it would spin if descriptors run out. */
-static void on_connection(uv_poll_t *listener, int status, int events)
+static void on_connection(uv_poll_t *listener, int status, int)
 {
 	struct http *h = listener->data;
 	struct sockaddr_storage peer;
 	int fd;
 
-	(void)events;
 	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
 	if (status < 0 || h->n_connections >= HTTP_CONNECTIONS_MAX) {
 		accept_pause_start(&h->pause);
@@ -181,12 +174,11 @@ static void on_connection(uv_poll_t *listener, int status, int events)
 
 /* ---- start ---- */
 
-__attribute__((format(printf, 2, 0))) static void on_library_log(void *ctx, const char *fmt,
+__attribute__((format(printf, 2, 0))) static void on_library_log(void *, const char *fmt,
                                                                  va_list args)
 {
 	char line[256];
 
-	(void)ctx;
 	(void)vsnprintf(line, sizeof(line), fmt, args);
 	line[strcspn(line, "\n")] = '\0';
 	log_debug("metrics: %s", line);

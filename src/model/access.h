@@ -7,7 +7,6 @@
 #ifndef RFS_MODEL_ACCESS_H
 #define RFS_MODEL_ACCESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/buf.h"

@@ -14,7 +14,6 @@
 #ifndef RFS_MODEL_ACL_H
 #define RFS_MODEL_ACL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/buf.h"
@@ -30,7 +29,7 @@
 
 enum acl_kind { ACL_NONE, ACL_ACCESS, ACL_DEFAULT };
 
-enum acl_tag {
+enum acl_tag : uint16_t {
 	ACL_USER_OBJ = 0x01, /* the file's owner */
 	ACL_USER = 0x02,     /* a user by id */
 	ACL_GROUP_OBJ = 0x04,
@@ -40,7 +39,7 @@ enum acl_tag {
 };
 
 struct acl_entry {
-	uint16_t tag;  /* enum acl_tag */
+	enum acl_tag tag;
 	uint16_t perm; /* 4 read, 2 write, 1 execute */
 	uint32_t id;
 };

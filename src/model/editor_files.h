@@ -2,8 +2,6 @@
 #ifndef RFS_MODEL_EDITOR_FILES_H
 #define RFS_MODEL_EDITOR_FILES_H
 
-#include <stdbool.h>
-
 enum editor_file_kind {
 	EDITOR_SWAP = 1 << 0,     /* vim's .NAME.swp */
 	EDITOR_LOCK = 1 << 1,     /* emacs's symbolic link .#NAME */

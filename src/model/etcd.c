@@ -165,7 +165,7 @@ static const struct field key_list[] = {
 /* A node rejects a step with a field that it does not know, so its state would differ from that of the
  * others. fs_op_version() does not look into steps. A new field or value therefore needs a new flag of
  * the operation, as range.dialect needs FS_F_ANY_KEY, and read_step() must reject it without that flag. */
-_Static_assert(sizeof(step_list) / sizeof(step_list[0]) == 25,
+static_assert(sizeof(step_list) / sizeof(step_list[0]) == 25,
                "a new field of a step needs a flag, and additions[] must name that flag's version");
 
 static const struct fields step_fields = FIELDS(step_list, struct etcd_step, .exact = true);

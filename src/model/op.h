@@ -6,7 +6,6 @@
 #ifndef RFS_MODEL_OP_H
 #define RFS_MODEL_OP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "name.h"

@@ -74,7 +74,7 @@ static const struct {
         {FS_VERSION_2_0, 0, 127},
         {FS_VERSION_TEST, FS_F_TEST, sizeof(fields) / sizeof(fields[0])},
 };
-_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 127,
+static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 127,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

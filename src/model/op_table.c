@@ -55,7 +55,7 @@ static bool has_etcd_put(const struct fs_op *op)
 #define LIST(...) {__VA_ARGS__}
 #define ROW(kind, name_, version_, by_, right_, traits_, flags_, member_, args_, ...)              \
 	case kind: {                                                                               \
-		_Static_assert((kind) < FS_OP_KINDS_END, "the number of " #kind " is too large");  \
+		static_assert((kind) < FS_OP_KINDS_END, "the number of " #kind " is too large");  \
 		static const struct fs_arg args[] = LIST args_;                                    \
 		static const struct fs_op_row row = {                                              \
 			.name = name_, .version = version_, .by = by_, .right = right_,            \

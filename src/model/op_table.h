@@ -3,7 +3,6 @@
 #ifndef RFS_MODEL_OP_TABLE_H
 #define RFS_MODEL_OP_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "access.h"

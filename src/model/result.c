@@ -1,6 +1,7 @@
 /* Encodes and decodes what operations return: attributes, directory entries, locks and quotas. */
 #include "result.h"
 
+#include <stdckdint.h>
 #include <xxhash.h>
 #include "../base/check.h"
 #include "../base/units.h"
@@ -20,8 +21,7 @@ int64_t fs_time_ns(struct timespec t)
 {
 	int64_t ns;
 
-	if (__builtin_mul_overflow((int64_t)t.tv_sec, (int64_t)NS_PER_S, &ns) ||
-	    __builtin_add_overflow(ns, (int64_t)t.tv_nsec, &ns))
+	if (ckd_mul(&ns, t.tv_sec, NS_PER_S) || ckd_add(&ns, ns, t.tv_nsec))
 		return t.tv_sec < 0 ? INT64_MIN : INT64_MAX;
 	return ns;
 }

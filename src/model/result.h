@@ -2,7 +2,6 @@
 #ifndef RFS_MODEL_RESULT_H
 #define RFS_MODEL_RESULT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 #include <time.h>

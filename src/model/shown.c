@@ -29,7 +29,7 @@ struct shown_date shown_local_date(int64_t date_ns)
 	struct shown_date date;
 	size_t n;
 
-	_Static_assert(sizeof(date.text) >= WHEN_TEXT_BYTES, "a local date fits");
+	static_assert(sizeof(date.text) >= WHEN_TEXT_BYTES, "a local date fits");
 	n = strlen(when_format_local(date_ns, date.text));
 	/* Scripts get the same text as with TZ=UTC. They have the warning on standard error. */
 	if (time_zone_unknown_name() != NULL && isatty(STDOUT_FILENO))

@@ -29,11 +29,10 @@ static void delivery_on_frame(struct net_conn *conn, const struct frame *f)
 	net_conn_close(conn);
 }
 
-static void delivery_on_close(struct net_conn *conn, const struct rfs_err *err)
+static void delivery_on_close(struct net_conn *conn, const struct rfs_err *)
 {
 	struct delivery *d = net_conn_ctx(conn);
 
-	(void)err;
 	if (d->carrier != NULL)
 		DL_DELETE(d->carrier->deliveries, d);
 	free((void *)d->message.report);

@@ -43,8 +43,8 @@ struct net_conn *conn_new(uv_loop_t *loop, const struct net_identity *self,
                           const struct net_limits *limits, const struct net_handler *handler,
                           void *ctx)
 {
-	static _Thread_local uint64_t last_number;
-	static _Thread_local struct uplink uplink;
+	static thread_local uint64_t last_number;
+	static thread_local struct uplink uplink;
 	struct net_conn *c = mem_zalloc(sizeof(*c));
 
 	RFS_MAGIC_SET(c, CONN_MAGIC);

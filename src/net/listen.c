@@ -137,12 +137,11 @@ static bool may_accept_more(struct net_listener *l)
 
 /* Accepts connections without uv_listen(), which would close all waiting connections or call its
  * callback in an endless loop if file descriptors run out. */
-static void listener_on_poll(uv_poll_t *poll, int status, int events)
+static void listener_on_poll(uv_poll_t *poll, int status, int)
 {
 	struct net_listener *l = poll->data;
 
 	RFS_MAGIC_CHECK(l, LISTENER_MAGIC);
-	(void)events;
 	if (status < 0) {
 		pause_accepting(l, ACCEPT_LACK_MS);
 		return;

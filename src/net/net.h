@@ -12,7 +12,6 @@
 #ifndef RFS_NET_NET_H
 #define RFS_NET_NET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

@@ -10,7 +10,6 @@
 #include <netinet/tcp.h>
 #include <pwd.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -9,7 +9,6 @@
 #ifndef RFS_NET_OWNER_H
 #define RFS_NET_OWNER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../base/err.h"
 

@@ -20,7 +20,7 @@
 
 /* Buffer for received TLS records, used only during the read callback. OpenSSL keeps incomplete
  * records. */
-static _Thread_local char records[IN_FIRST_BYTES];
+static thread_local char records[IN_FIRST_BYTES];
 
 static void conn_read_on(struct net_conn *c);
 
@@ -231,12 +231,11 @@ static void detect_tls(struct net_conn *c)
 
 /* The receive buffer grows with the received data, and not with the length in a frame's header,
  * which may be wrong. */
-static void conn_on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *b)
+static void conn_on_alloc(uv_handle_t *handle, size_t, uv_buf_t *b)
 {
 	struct net_conn *c = conn_of(handle->data);
 	size_t room = c->in.cap - c->in.len;
 
-	(void)suggested;
 	if (c->tls != NULL) {
 		*b = uv_buf_init(records, sizeof(records));
 		return;

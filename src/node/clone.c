@@ -97,11 +97,10 @@ static void probe_on_ready(struct net_conn *c)
 	net_conn_close(c);
 }
 
-static void probe_on_close(struct net_conn *c, const struct rfs_err *err)
+static void probe_on_close(struct net_conn *c, const struct rfs_err *)
 {
 	struct node *n = net_conn_ctx(c);
 
-	(void)err;
 	n->probe.conn = NULL;
 	if (!n->stopping && !n->probe.has_found)
 		own_address_log_missing(n);

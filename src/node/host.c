@@ -83,12 +83,11 @@ static void job_work(uv_work_t *w)
 	j->job->work(j->job);
 }
 
-static void job_done(uv_work_t *w, int status)
+static void job_done(uv_work_t *w, int)
 {
 	struct job *j = w->data;
 	struct node *n = j->node;
 
-	(void)status;
 	node_set_time(n);
 	replica_end_job(n->replica, j->job);
 	free(j);
@@ -146,9 +145,8 @@ static void failed(void *ctx, const struct rfs_err *err)
 	n->on_fatal(n->ctx, err);
 }
 
-static void stepped(void *ctx, const struct raft_event *ev, const struct raft_out *out)
+static void stepped(void *ctx, const struct raft_event *, const struct raft_out *out)
 {
-	(void)ev;
 	for (size_t i = 0; i < out->n_notices; i++)
 		event_log_notice(ctx, &out->notices[i]);
 }

@@ -1,6 +1,7 @@
 /* Reads the size of the memory and the limits of the cgroups. */
 #include "host_memory.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -35,7 +36,7 @@ static uint64_t read_labelled(const char *root, const char *file, const char *la
 	free(path);
 	found = strstr(text, label);
 	n = found != NULL ? strtoull(found + strlen(label), NULL, 10) : 0;
-	return n != 0 && n < UINT64_MAX / unit ? n * unit : UINT64_MAX;
+	return n == 0 || ckd_mul(&n, n, unit) ? UINT64_MAX : n;
 }
 
 /* Returns the memory limit that is imposed from outside a container. LXC sets the limit on a parent cgroup, which the

@@ -10,7 +10,7 @@
 #include "../tls/signature.h"
 #include "../tls/voter_proof.h"
 
-_Static_assert(WIRE_PROOF_MAX == ROSTER_PROOF_BYTES, "a proof must fit into a hello");
+static_assert(WIRE_PROOF_MAX == ROSTER_PROOF_BYTES, "a proof must fit into a hello");
 
 /* ---- the list of permitted hosts, and the connections ---- */
 

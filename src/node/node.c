@@ -78,9 +78,8 @@ static void on_log_news(uv_async_t *a)
 }
 
 /* This only wakes the event loop. on_end_of_turn() does the work. */
-static void on_turn_timer(uv_timer_t *t)
+static void on_turn_timer(uv_timer_t *)
 {
-	(void)t;
 }
 
 /* Apply committed log entries for about NODE_TURN_APPLY_MS. Returns true if there are more. */

@@ -6,7 +6,6 @@
 #ifndef RFS_NODE_NODE_H
 #define RFS_NODE_NODE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 #include "../base/err.h"

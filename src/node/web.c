@@ -17,8 +17,9 @@
 #define SECOND_MS 1000u
 #define MARGIN_MS 5u /* wait a little longer: a timer may fire a millisecond early */
 
-/* The web page metrics/page.html, which the Makefile links into the program. */
-extern const char _binary_src_metrics_page_html_start[], _binary_src_metrics_page_html_end[];
+static const uint8_t page_html[] = {
+#embed "../metrics/page.html"
+};
 
 /* ---- paths ---- */
 
@@ -123,11 +124,10 @@ static void serve_ready(struct node *n, struct http_answer *a)
 static void serve_page(struct node *n, struct http_answer *a)
 {
 	static char policy[8192];
-	const char *from = _binary_src_metrics_page_html_start;
 
 	a->type = "text/html; charset=utf-8";
 	a->policy = page_policy(n, policy, sizeof(policy));
-	buf_put(&a->body, from, (uintptr_t)_binary_src_metrics_page_html_end - (uintptr_t)from);
+	buf_put(&a->body, page_html, sizeof(page_html));
 }
 
 static void serve_web(void *ctx, const struct http_request *rq, struct http_answer *a)

@@ -3,7 +3,6 @@
 #ifndef RFS_PROCESS_DESCENDANTS_H
 #define RFS_PROCESS_DESCENDANTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -4,7 +4,6 @@
 #ifndef RFS_PROCESS_MANAGER_H
 #define RFS_PROCESS_MANAGER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "../base/err.h"
 

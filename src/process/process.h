@@ -3,7 +3,6 @@
 #define RFS_PROCESS_PROCESS_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../base/err.h"

@@ -6,7 +6,6 @@
 #ifndef RFS_PROCESS_SUPERVISOR_H
 #define RFS_PROCESS_SUPERVISOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -37,9 +37,9 @@ enum {
 	IS_PREFERRED = 32,
 };
 
-_Static_assert(RAFT_CONF_BYTES_MAX == HEADER_BYTES + RAFT_MEMBERS_MAX * MEMBER_BYTES,
+static_assert(RAFT_CONF_BYTES_MAX == HEADER_BYTES + RAFT_MEMBERS_MAX * MEMBER_BYTES,
                "RAFT_CONF_BYTES_MAX must be the size of a configuration with the most members");
-_Static_assert(ADDRESS_AT + RAFT_ADDRESS_MAX <= INCARNATION_AT,
+static_assert(ADDRESS_AT + RAFT_ADDRESS_MAX <= INCARNATION_AT,
                "the longest address of a member must fit into an encoded configuration");
 
 static bool has_id(const raft_id *ids, unsigned n, raft_id id)

@@ -5,7 +5,6 @@
 #ifndef RFS_RAFT_LOG_H
 #define RFS_RAFT_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../entry/entry.h"

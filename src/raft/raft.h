@@ -29,7 +29,6 @@
 #ifndef RFS_RAFT_RAFT_H
 #define RFS_RAFT_RAFT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../entry/entry.h"

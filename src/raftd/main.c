@@ -264,9 +264,8 @@ static void on_signal(uv_signal_t *s, int signum)
 
 /* Called when the node has failed, because the disk does not work or data is damaged. Ends the
  * process at once, so that it gives no wrong answers. All acknowledged changes are in the log. */
-static void on_fatal(void *ctx, const struct rfs_err *err)
+static void on_fatal(void *, const struct rfs_err *err)
 {
-	(void)ctx;
 	log_error("cannot continue: %s", rfs_strerror(err->code));
 	_Exit(EXIT_FAILED);
 }
@@ -339,12 +338,11 @@ static void lookup_work(uv_work_t *work)
 	d->lookup_result = listen_probe_bind(d->missing_host);
 }
 
-static void on_looked_up(uv_work_t *work, int status)
+static void on_looked_up(uv_work_t *work, int)
 {
 	struct daemon *d = work->data;
 	struct node *isolated = d->node;
 
-	(void)status;
 	if (d->stopping)
 		return;
 	if (d->lookup_result != 0) {

@@ -30,7 +30,6 @@
 #ifndef RFS_REPLICA_REPLICA_H
 #define RFS_REPLICA_REPLICA_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/moment.h"

@@ -163,7 +163,7 @@ static uint64_t store_bytes(struct replica *r)
 	return r->store_bytes;
 }
 
-_Static_assert(HISTOGRAM_CLASSES < WIRE_CLASSES_MAX,
+static_assert(HISTOGRAM_CLASSES < WIRE_CLASSES_MAX,
                "a status message must hold one more number than there are histogram classes");
 
 static void fill_load(struct replica *r, struct wire_status *st)

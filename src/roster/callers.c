@@ -9,7 +9,7 @@
 #include "../base/mem.h"
 #include "../base/minmax.h"
 
-_Static_assert(CERT_WORD_MAX == ACCESS_NAME_BYTES_MAX, "a NAME fits into store_origin.author");
+static_assert(CERT_WORD_MAX == ACCESS_NAME_BYTES_MAX, "a NAME fits into store_origin.author");
 
 struct fs_caller cert_caller(const struct cert_name *name, const char *key)
 {

@@ -15,7 +15,6 @@
 #ifndef RFS_ROSTER_KNOWN_DATE_H
 #define RFS_ROSTER_KNOWN_DATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define KNOWN_DATE_MIN_S   1767225600 /* 2026-01-01, before the first release */

@@ -13,7 +13,6 @@
 #ifndef RFS_ROSTER_NAME_H
 #define RFS_ROSTER_NAME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/err.h"

@@ -47,7 +47,7 @@ struct split_rank {
 };
 
 /* The last known state of a node that a takeover or recovery left out. The numbers are part of the protocol. */
-enum split_state {
+enum split_state : uint32_t {
 	SPLIT_UNHEARD = 0,
 	SPLIT_SERVES = 1,  /* the node is still serving the other side */
 	SPLIT_STOPPED = 2, /* the node has stopped serving, and has counted its unmerged changes */
@@ -62,7 +62,7 @@ struct split_node {
 	uint64_t incarnation;      /* random id of the node's data directory; 0: unknown */
 	char key[SPLIT_KEY_BYTES]; /* the node's public key; "": unknown */
 	char name[CERT_WORD_MAX + 1], address[SPLIT_ADDRESS_BYTES];
-	uint32_t state;  /* enum split_state */
+	enum split_state state;
 	uint64_t serial; /* the node increments this each time its state changes */
 	/* Until this time (seconds since 1970), the cluster polls the node for its state, even if the node has stopped
 	 * or is lost. 0 means that the node's host has rejoined the cluster. */

@@ -88,7 +88,7 @@ static uint16_t choose_port(void)
  * child inherits that socket, so the directory stays until the child has unmounted the temporary cluster.
  *
  * The child calls setsid(), so that it does not receive a Ctrl-C that is meant for the user's command. */
-static _Noreturn void become_init(const struct private_copy *c, char *const argv[], int log)
+[[noreturn]] static void become_init(const struct private_copy *c, char *const argv[], int log)
 {
 	(void)setsid();
 	(void)fcntl(c->dir.alive, F_SETFD, 0);
@@ -154,9 +154,8 @@ static bool is_ready(const struct private_copy *c)
 	       h.state == HOST_READY;
 }
 
-static int touch_dir(const void *dir, void *unused)
+static int touch_dir(const void *dir, void *)
 {
-	(void)unused;
 	return utimensat(AT_FDCWD, dir, NULL, 0) == 0 ? 0 : -errno;
 }
 

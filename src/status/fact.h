@@ -4,7 +4,6 @@
 #define RFS_STATUS_FACT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "../base/buf.h"
 

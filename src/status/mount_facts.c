@@ -14,7 +14,7 @@ static const struct {
         [WIRE_MOUNT_LOST] = {"lost", "state=\"lost\""},
         [WIRE_MOUNT_UNKNOWN] = {"unknown", "state=\"unknown\""},
 };
-enum { STATES = sizeof(states) / sizeof(states[0]) };
+constexpr size_t STATES = sizeof(states) / sizeof(states[0]);
 
 /* Returns the mount's state as an index into states[]. A mount of a newer release may report a state that is not in
  * that table, which then counts as WIRE_MOUNT_UNKNOWN. */

@@ -47,7 +47,6 @@
 #ifndef RFS_STORE_STORE_H
 #define RFS_STORE_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../entry/entry.h"

@@ -191,10 +191,8 @@ int sync_member_claim(struct sync_member *m, const struct sync_report *r, struct
 	return 0;
 }
 
-static void ignore_answer(void *ctx, const struct fs_result *res)
+static void ignore_answer(void *, const struct fs_result *)
 {
-	(void)ctx;
-	(void)res;
 }
 
 void sync_member_warn(struct sync_member *m, const struct sync_report *r)

@@ -27,7 +27,7 @@ struct sync_failure {
 };
 
 /* The current state of the service. The numbers are part of the report format. */
-enum sync_health {
+enum sync_health : uint64_t {
 	SYNC_HEALTHY = 0,
 	SYNC_SICK = 1,    /* the service fails, but not because of a new version */
 	SYNC_BROKEN = 2,  /* a new version made the service fail, and the rollback did not fix it */
@@ -64,7 +64,7 @@ struct sync_report {
 	/* Not 0: if this host is SYNC_BROKEN, or goes down during a test, it keeps its update slot until its service
 	 * works again. Reports of release 1.1.0 have 0 here. */
 	uint64_t keeps_turn;
-	uint64_t health;                  /* enum sync_health */
+	enum sync_health health;
 	char symptom[SYNC_MESSAGE_BYTES]; /* why the service is not healthy, or "" */
 	uint64_t canary_ms, machine;      /* see struct sync_settings */
 	/* The id of the last version that may have damaged this host, because its test went wrong after the reload; or

@@ -6,7 +6,6 @@
 #ifndef RFS_TLS_CONTEXT_H
 #define RFS_TLS_CONTEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../roster/name.h"
 

@@ -23,7 +23,7 @@
 #define SKEW_S 3600
 /* An authority is also valid in the past, because its clock may have been years ahead. */
 #define CA_SKEW_S (ISSUE_CA_DAYS * TLS_DAY_S)
-_Static_assert(AUTHORITY_VALID_S == 2 * CA_SKEW_S, "the leader must know when an authority begins");
+static_assert(AUTHORITY_VALID_S == 2 * CA_SKEW_S, "the leader must know when an authority begins");
 
 #define HOSTS_BYTES    320u
 #define LOCAL_HOSTS    ",DNS:localhost,IP:127.0.0.1,IP:::1"

@@ -4,7 +4,6 @@
 #ifndef RFS_TLS_ISSUE_H
 #define RFS_TLS_ISSUE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../roster/roster.h"
 #include "context.h"

@@ -51,14 +51,13 @@ static void on_sync(uv_timer_t *timer)
 	tls_managed_sync(((struct tls_keeper *)timer->data)->tls);
 }
 
-static void on_hangup(uv_signal_t *signal, int number)
+static void on_hangup(uv_signal_t *signal, int)
 {
 	struct tls_keeper *k = signal->data;
 	struct rfs_err err = {0};
 	char date[DATE_BYTES];
 	const char *file;
 
-	(void)number;
 	if (k->tls == NULL)
 		return;
 	if (tls_context_reload(k->tls, &err) != 0) {

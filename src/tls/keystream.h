@@ -3,7 +3,6 @@
 #ifndef RFS_TLS_KEYSTREAM_H
 #define RFS_TLS_KEYSTREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

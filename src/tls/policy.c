@@ -55,10 +55,8 @@ static int blame_algorithms(struct rfs_err *err)
 	                                "'SignatureAlgorithms', 'Groups' and the providers");
 }
 
-static int accept_own_cert(X509_STORE_CTX *v, void *unused)
+static int accept_own_cert(X509_STORE_CTX *, void *)
 {
-	(void)v;
-	(void)unused;
 	return 1;
 }
 

@@ -7,7 +7,6 @@
 #ifndef RFS_TLS_SERVICE_DIR_H
 #define RFS_TLS_SERVICE_DIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 #include "../base/err.h"

@@ -69,11 +69,8 @@ static int bio_write(BIO *b, const char *p, size_t n, size_t *put)
 	return 1;
 }
 
-static long bio_ctrl(BIO *b, int what, long number, void *p)
+static long bio_ctrl(BIO *, int what, long, void *)
 {
-	(void)b;
-	(void)number;
-	(void)p;
 	return what == BIO_CTRL_FLUSH;
 }
 
@@ -138,12 +135,11 @@ void tls_stream_offer_http(struct tls_stream *s)
 /* Clients of gRPC offer only "h2". A client that offers both versions wants JSON, and some programs
  * find the messages of a watch by the chunks of HTTP/1.1. */
 int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *chosen_len,
-                        const unsigned char *offered, unsigned offered_len, void *unused)
+                        const unsigned char *offered, unsigned offered_len, void *)
 {
 	static const unsigned char known[] = "\x08http/1.1\x02h2";
 	const struct tls_stream *s = SSL_get_app_data(ssl);
 
-	(void)unused;
 	if (!s->offers_http || offered_len == 0 ||
 	    SSL_select_next_proto((unsigned char **)chosen, chosen_len, known, sizeof(known) - 1,
 	                          offered, offered_len) != OPENSSL_NPN_NEGOTIATED)
@@ -172,7 +168,7 @@ static bool is_signed_by(X509_STORE_CTX *v, const char *fingerprint)
 	return false;
 }
 
-int tls_verify_peer(X509_STORE_CTX *v, void *unused)
+int tls_verify_peer(X509_STORE_CTX *v, void *)
 {
 	SSL *ssl = X509_STORE_CTX_get_ex_data(v, SSL_get_ex_data_X509_STORE_CTX_idx());
 	struct tls_stream *s = SSL_get_app_data(ssl);
@@ -180,7 +176,6 @@ int tls_verify_peer(X509_STORE_CTX *v, void *unused)
 	struct rfs_err none;
 	struct cert_name name;
 
-	(void)unused;
 	s->peer_signed = s->fingerprint[0] != '\0' ? is_signed_by(v, s->fingerprint)
 	                                           : X509_verify_cert(v) == 1;
 	if (!s->peer_signed && tls_cert_name(X509_STORE_CTX_get0_cert(v), &name, &none) == 0) {
@@ -274,8 +269,8 @@ static bool is_about_certificate(int alert)
 /* If the system's settings allow no connection with a managed certificate: why. Otherwise NULL. */
 static const char *find_forbidding_policy(void)
 {
-	static _Thread_local bool is_checked;
-	static _Thread_local struct rfs_err why;
+	static thread_local bool is_checked;
+	static thread_local struct rfs_err why;
 
 	if (!is_checked)
 		(void)tls_policy_try_handshake(&why);

@@ -112,11 +112,8 @@ X509 *tls_read_cert(const char *path, struct rfs_err *err)
 }
 
 /* Called by OpenSSL for an encrypted key. Reject the key: a daemon cannot ask for a password. */
-static int on_password(char *buf, int size, int for_writing, void *ctx)
+static int on_password(char *, int, int, void *ctx)
 {
-	(void)buf;
-	(void)size;
-	(void)for_writing;
 	*(bool *)ctx = true;
 	return -1;
 }

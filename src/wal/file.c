@@ -13,60 +13,52 @@
 #include "../base/no_room.h"
 #include "file.h"
 
-static int posix_open(void *ctx, const char *path, bool create, int *fd)
+static int posix_open(void *, const char *path, bool create, int *fd)
 {
-	(void)ctx;
 	do
 		*fd = open(path, O_RDWR | O_CLOEXEC | (create ? O_CREAT | O_EXCL : 0), 0600);
 	while (*fd < 0 && (errno == EINTR || files_wait(errno)));
 	return *fd < 0 ? -errno : 0;
 }
 
-static int posix_close(void *ctx, int fd)
+static int posix_close(void *, int fd)
 {
-	(void)ctx;
 	return close(fd) != 0 ? -errno : 0;
 }
 
-static ssize_t posix_pread(void *ctx, int fd, void *p, size_t n, uint64_t offset)
+static ssize_t posix_pread(void *, int fd, void *p, size_t n, uint64_t offset)
 {
 	ssize_t got = pread(fd, p, n, (off_t)offset);
 
-	(void)ctx;
 	return got < 0 ? -errno : got;
 }
 
-static ssize_t posix_pwrite(void *ctx, int fd, const void *p, size_t n, uint64_t offset)
+static ssize_t posix_pwrite(void *, int fd, const void *p, size_t n, uint64_t offset)
 {
 	ssize_t put = pwrite(fd, p, n, (off_t)offset);
 
-	(void)ctx;
 	return put < 0 ? -errno : put;
 }
 
-static int posix_allocate(void *ctx, int fd, uint64_t size)
+static int posix_allocate(void *, int fd, uint64_t size)
 {
-	(void)ctx;
 	return fallocate(fd, 0, 0, (off_t)size) != 0 ? -errno : 0;
 }
 
-static int posix_fdatasync(void *ctx, int fd)
+static int posix_fdatasync(void *, int fd)
 {
-	(void)ctx;
 	return fdatasync(fd) != 0 ? -errno : 0;
 }
 
-static void posix_start_writeback(void *ctx, int fd, uint64_t offset, uint64_t n)
+static void posix_start_writeback(void *, int fd, uint64_t offset, uint64_t n)
 {
-	(void)ctx;
 	(void)sync_file_range(fd, (off_t)offset, (off_t)n, SYNC_FILE_RANGE_WRITE);
 }
 
-static int posix_size(void *ctx, int fd, uint64_t *size)
+static int posix_size(void *, int fd, uint64_t *size)
 {
 	struct stat st;
 
-	(void)ctx;
 	if (fstat(fd, &st) != 0)
 		return -errno;
 	*size = (uint64_t)st.st_size;
@@ -76,7 +68,7 @@ static int posix_size(void *ctx, int fd, uint64_t *size)
 /* Read from the device, not from the page cache. Without direct I/O, there is nothing to check. */
 static int read_from_device(int fd)
 {
-	_Alignas(4096) uint8_t block[4096];
+	alignas(4096) uint8_t block[4096];
 	int rc;
 
 	if (fcntl(fd, F_SETFL, O_DIRECT | O_NOATIME) != 0)
@@ -86,11 +78,10 @@ static int read_from_device(int fd)
 	return rc;
 }
 
-static int posix_check(void *ctx, int fd)
+static int posix_check(void *, int fd)
 {
 	struct statvfs fs;
 
-	(void)ctx;
 	/* A write of no bytes changes nothing. But it waits while the file system is frozen, and fails if ext4 has
 	 * given up after an error. */
 	if (pwrite(fd, "", 0, 0) != 0 || fstatvfs(fd, &fs) != 0)
@@ -98,15 +89,13 @@ static int posix_check(void *ctx, int fd)
 	return (fs.f_flag & ST_RDONLY) != 0 ? -EROFS : read_from_device(fd);
 }
 
-static int posix_rename(void *ctx, const char *from, const char *to)
+static int posix_rename(void *, const char *from, const char *to)
 {
-	(void)ctx;
 	return rename(from, to) != 0 ? -errno : 0;
 }
 
-static int posix_unlink(void *ctx, const char *path)
+static int posix_unlink(void *, const char *path)
 {
-	(void)ctx;
 	return unlink(path) != 0 ? -errno : 0;
 }
 
@@ -127,26 +116,23 @@ static void posix_free_space(void *ctx, const char *path)
 	(void)close(fd);
 }
 
-static int posix_mkdir(void *ctx, const char *path)
+static int posix_mkdir(void *, const char *path)
 {
-	(void)ctx;
 	return mkdir(path, 0700) != 0 ? -errno : 0;
 }
 
-static int posix_sync_dir(void *ctx, const char *path)
+static int posix_sync_dir(void *, const char *path)
 {
-	(void)ctx;
 	return fsdir_sync(path);
 }
 
-static int posix_list(void *ctx, const char *path, void (*each)(void *arg, const char *name),
+static int posix_list(void *, const char *path, void (*each)(void *arg, const char *name),
                       void *arg)
 {
 	struct dirent *e;
 	DIR *d;
 	int rc;
 
-	(void)ctx;
 	do
 		d = opendir(path);
 	while (d == NULL && files_wait(errno));
@@ -180,41 +166,29 @@ const struct file_ops file_ops_posix = {
 
 /* ---- without changes ---- */
 
-static int readonly_open(void *ctx, const char *path, bool create, int *fd)
+static int readonly_open(void *, const char *path, bool create, int *fd)
 {
-	(void)ctx;
 	*fd = open(create ? "/dev/null" : path, (create ? O_RDWR : O_RDONLY) | O_CLOEXEC);
 	return *fd < 0 ? -errno : 0;
 }
 
-static ssize_t readonly_pwrite(void *ctx, int fd, const void *p, size_t n, uint64_t offset)
+static ssize_t readonly_pwrite(void *, int, const void *, size_t n, uint64_t)
 {
-	(void)ctx;
-	(void)fd;
-	(void)p;
-	(void)offset;
 	return (ssize_t)n;
 }
 
-static int readonly_fdatasync(void *ctx, int fd)
+static int readonly_fdatasync(void *, int)
 {
-	(void)ctx;
-	(void)fd;
 	return 0;
 }
 
-static int readonly_rename(void *ctx, const char *from, const char *to)
+static int readonly_rename(void *, const char *, const char *)
 {
-	(void)ctx;
-	(void)from;
-	(void)to;
 	return 0;
 }
 
-static int readonly_path(void *ctx, const char *path)
+static int readonly_path(void *, const char *)
 {
-	(void)ctx;
-	(void)path;
 	return 0;
 }
 

@@ -3,7 +3,6 @@
 #ifndef RFS_WAL_FILE_H
 #define RFS_WAL_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -17,7 +17,6 @@
 #ifndef RFS_WAL_WAL_H
 #define RFS_WAL_WAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../entry/entry.h"

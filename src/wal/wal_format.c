@@ -21,7 +21,7 @@ static const char state_magic[] = "RFSSTATE";
 static const char segment_magic[] = "RFSSEGMT";
 static const char record_magic[4] = {'R', 'F', 'S', 'R'};
 
-_Static_assert(WAL_CLUSTER_NAME_MAX + 1 == 64,
+static_assert(WAL_CLUSTER_NAME_MAX + 1 == 64,
                "the file `identity` has 64 bytes for the cluster's name");
 
 /* ---- heads ---- */

@@ -2,7 +2,6 @@
 #ifndef RFS_WAL_FORMAT_H
 #define RFS_WAL_FORMAT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "wal.h"

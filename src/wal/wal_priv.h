@@ -31,7 +31,7 @@
 #define WAL_LARGE_BATCH_BYTES (16u << 10)
 #define WAL_SPACE_RETRY_MS    500u
 #define WAL_IDLE_FILL_MS      20u
-_Static_assert(WAL_AHEAD_BYTES <= WAL_FILL_BYTES, "both are written from one buffer of zeros");
+static_assert(WAL_AHEAD_BYTES <= WAL_FILL_BYTES, "both are written from one buffer of zeros");
 #define WAL_SEGMENT_TMP "log.tmp"
 #define WAL_STATE       "state"
 
@@ -74,7 +74,7 @@ struct slot {
 	uint32_t offset; /* in the segment */
 	uint32_t len : 24, kind : 8;
 };
-_Static_assert(RAFT_ENTRY_BYTES_MAX < 1u << 24, "the length of an entry fits into a slot");
+static_assert(RAFT_ENTRY_BYTES_MAX < 1u << 24, "the length of an entry fits into a slot");
 
 /* The hard state to write: see wal_set_state() and wal_set_commit(). */
 struct wanted_state {

@@ -1,6 +1,7 @@
 /* Encodes and decodes the messages between nodes and clients. */
 #include "codec.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include "../base/fields.h"
 #include "../raft/raft.h"
@@ -436,7 +437,7 @@ static int check_raft(struct raft_msg *m, struct rfs_err *err)
 		return rfs_err_set(err, RFS_ECORRUPT,
 		                   "raft message of kind %u must not have entries, but has %zu",
 		                   m->kind, m->n);
-	if (m->n > UINT64_MAX - m->pos.index)
+	if (ckd_add(&(raft_index){}, m->pos.index, m->n))
 		return rfs_err_set(
 		        err, RFS_ECORRUPT,
 		        "a message with %zu entries after index %llu exceeds the largest index",

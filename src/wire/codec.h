@@ -6,7 +6,6 @@
 #ifndef RFS_WIRE_CODEC_H
 #define RFS_WIRE_CODEC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/buf.h"
@@ -108,7 +107,7 @@ struct wire_status_request {
 };
 
 /* The result of that check. The numbers are part of the protocol. */
-enum wire_seen_verdict {
+enum wire_seen_verdict : uint32_t {
 	WIRE_SEEN_FITS = 0,    /* as far as the node knows, all these states are in its past */
 	WIRE_SEEN_AHEAD = 1,   /* the node has not reached one of them */
 	WIRE_SEEN_DIFFERS = 2, /* one of them is not in the node's past */
@@ -298,7 +297,7 @@ struct wire_contact {
 
 /* The faults of a link, the worst first. The numbers are part of the protocol. Each comment says what wire_link.amount
  * counts. */
-enum wire_link_fault {
+enum wire_link_fault : uint32_t {
 	WIRE_LINK_GOOD = 0,
 	WIRE_LINK_DROPS_LARGE = 1,
 	WIRE_LINK_BREAKS = 2, /* breaks in a quarter of an hour, at least */
@@ -312,7 +311,8 @@ const char *wire_link_fault_name(uint32_t fault); /* such as "loses packets" */
 /* What a node or a mount has lately seen of its link to node `id` (link/quality.h). */
 struct wire_link {
 	uint64_t id;
-	uint32_t fault, amount; /* enum wire_link_fault */
+	enum wire_link_fault fault;
+	uint32_t amount;
 	uint32_t age_s;         /* of the fault's last sign */
 	uint32_t slack_ms;      /* see quality_slack_ms() */
 	bool is_present;        /* otherwise the fault seems to be over */
@@ -382,7 +382,7 @@ struct wire_backup_report {
 
 /* A node's answer to the checks of struct wire_status_request. */
 struct wire_seen_answer {
-	uint32_t verdict;              /* enum wire_seen_verdict */
+	enum wire_seen_verdict verdict;
 	struct wire_fingerprint state; /* the node's; only with WIRE_SEEN_LOST */
 	/* The client's session, and the highest `lowest` and `seq` of its changes. Zeros: unknown. */
 	uint64_t session, lowest, seq;
@@ -509,7 +509,7 @@ struct wire_status {
 };
 
 /* The numbers are part of the protocol. */
-enum wire_mount_state {
+enum wire_mount_state : uint32_t {
 	WIRE_MOUNT_OK = 0,
 	WIRE_MOUNT_STALE = 1,     /* it has no quorum, and answers reads from its fallback */
 	WIRE_MOUNT_NO_LEADER = 2, /* it reaches no leader, so calls wait or fail */
@@ -520,7 +520,7 @@ enum wire_mount_state {
 };
 
 /* From where a mount answers reads without a quorum. */
-enum wire_mount_fallback { WIRE_FALLBACK_NONE = 0, WIRE_FALLBACK_NODE = 1, WIRE_FALLBACK_COPY = 2 };
+enum wire_mount_fallback : uint32_t { WIRE_FALLBACK_NONE = 0, WIRE_FALLBACK_NODE = 1, WIRE_FALLBACK_COPY = 2 };
 
 /* A node with WIRE_CROWD_MIN clients has a *crowd* (client/nodes/crowd.h). After a failed handshake, such a client may pause for
  * WIRE_CROWD_PAUSE_MS times their number. */
@@ -547,7 +547,8 @@ struct wire_mount {
 	char hostname[WIRE_AUTHOR_BYTES];
 	char mount_point[WIRE_TEXT_MAX]; /* a longer one ends with "..." */
 	char version[32];                /* of the program */
-	uint32_t state, fallback;        /* enum wire_mount_state, enum wire_mount_fallback */
+	enum wire_mount_state state;
+	enum wire_mount_fallback fallback;
 	uint64_t session;                /* 0: none */
 	uint64_t run; /* a random number that tells the mounts of clones apart; 0: not known */
 	struct wire_link link; /* its worst link to a node */

@@ -6,7 +6,6 @@
  * A line that is not indented is a command or a comment (#). The indented lines after a command are
  * its expected trace. --rewrite replaces them by the actual trace. README.md lists the commands. */
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

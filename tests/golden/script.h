@@ -3,7 +3,6 @@
 #ifndef RFS_TESTS_GOLDEN_SCRIPT_H
 #define RFS_TESTS_GOLDEN_SCRIPT_H
 
-#include <stdbool.h>
 #include "../support/cores.h"
 
 #define SCRIPT_WORDS_MAX 64

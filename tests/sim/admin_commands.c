@@ -40,11 +40,10 @@ static void take_down(struct sim_node *v)
 	admin_host_of(v)->state = MACHINE_BLANK;
 }
 
-static int undo_enrollment(const struct host *h, void *token, struct rfs_err *err)
+static int undo_enrollment(const struct host *h, void *token, struct rfs_err *)
 {
 	const struct raftctl_run *run = h->machine_ctx;
 
-	(void)err;
 	return admin_ask_for_cert(run->contact, cert_host_of(run->on), token, true);
 }
 

@@ -192,16 +192,14 @@ void rpc_close(struct rpc *c)
 
 /* ---- the transport ---- */
 
-static bool allow_stream(struct exchange *x)
+static bool allow_stream(struct exchange *)
 {
-	(void)x;
 	return true;
 }
 
 /* No notification is needed, because api_node_work() examines all connections in each turn of the node. */
-static void ignore_change(struct exchange *x)
+static void ignore_change(struct exchange *)
 {
-	(void)x;
 }
 
 static void receive_request(struct api *a, struct connection *conn)

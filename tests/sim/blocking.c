@@ -75,13 +75,12 @@ static const struct roster *get_roster(void *blocking)
 	return ((struct blocking *)blocking)->roster;
 }
 
-__attribute__((format(printf, 3, 0))) static bool trace_message(void *host, enum dialog_kind kind,
+__attribute__((format(printf, 3, 0))) static bool trace_message(void *host, enum dialog_kind,
                                                                 const char *fmt, va_list ap)
 {
 	const struct sim_host *h = host;
 	char line[512];
 
-	(void)kind;
 	(void)vsnprintf(line, sizeof(line), fmt, ap);
 	sim_trace(h->sim, "%s: %s", h->name, line);
 	return true;

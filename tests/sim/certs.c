@@ -114,9 +114,8 @@ void certs_restore_files(const struct sim_node *v, const struct sim *past)
 
 /* This workload reports no unfinished work of its own, because watch_roster_find_work() already waits for the last
  * raftctl commands. */
-static const char *find_no_work(const struct sim *s)
+static const char *find_no_work(const struct sim *)
 {
-	(void)s;
 	return NULL;
 }
 

@@ -63,12 +63,11 @@ static bool can_sign(const struct authority *a)
 	return keyring_authority(a->cert) == keyring_authority(a->key);
 }
 
-static int create_authority(void *node, struct authority *a, struct rfs_err *err)
+static int create_authority(void *node, struct authority *a, struct rfs_err *)
 {
 	struct cert_host *h = cert_host_of(node);
 	uint64_t number = h->identity->authority = ++h->sim->certs->n_authorities;
 
-	(void)err;
 	(void)snprintf(a->key, sizeof(a->key), "%llu", ull(number));
 	(void)snprintf(a->cert, sizeof(a->cert), "%llu %lld", ull(number),
 	               (long long)used_date_s(h) + ISSUE_CA_DAYS * DAY_S);
@@ -76,12 +75,11 @@ static int create_authority(void *node, struct authority *a, struct rfs_err *err
 }
 
 static int sign_cert(void *node, const struct authority *a, const struct roster_host *h,
-                     char cert[ROSTER_PEM_BYTES], struct rfs_err *err)
+                     char cert[ROSTER_PEM_BYTES], struct rfs_err *)
 {
 	const struct cert_name name = roster_cert_name(h, "sim");
 	char uri[CERT_URI_MAX];
 
-	(void)err;
 	rfs_check(can_sign(a));
 	watch_signing(cert_host_of(node), h);
 	cert_name_uri(&name, uri);
@@ -92,9 +90,8 @@ static int sign_cert(void *node, const struct authority *a, const struct roster_
 }
 
 static int endorse(const struct authority *a, const char *next, char cert[ROSTER_PEM_BYTES],
-                   struct rfs_err *err)
+                   struct rfs_err *)
 {
-	(void)err;
 	(void)snprintf(cert, ROSTER_PEM_BYTES, "-----BEGIN %llu %llu,",
 	               ull(keyring_authority(next)), ull(keyring_authority(a->key)));
 	return 0;
@@ -302,11 +299,10 @@ static struct wire_renewal describe_client_roster(void *host)
 	                             .needs_cert = keyring_needs_cert(h)};
 }
 
-static bool take_client_roster(void *host, const struct wire_roster *m, struct rfs_err *err)
+static bool take_client_roster(void *host, const struct wire_roster *m, struct rfs_err *)
 {
 	const struct wire_renewal old = describe_client_roster(host);
 
-	(void)err;
 	keyring_take_roster(((struct sim_host *)host)->files, m);
 	return roster_is_newer(get_client_roster(host), old.generation, old.version);
 }

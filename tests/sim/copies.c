@@ -393,10 +393,8 @@ static void start_copies(struct sim_load *load)
 	sim_after(s, TICK_US, tend_mount, c);
 }
 
-static void follow_entry(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+static void follow_entry(struct sim *s, const struct store_cmd *, const struct fs_result *)
 {
-	(void)cmd;
-	(void)res;
 	copies_model_follow(&s->copies->model);
 	follow_paths(s);
 }

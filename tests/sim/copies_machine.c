@@ -123,23 +123,19 @@ static int note_result(struct copies_dir *d, int rc)
 	return rc;
 }
 
-static int open_dir(void *machine, const char *path, void **dir, struct rfs_err *err)
+static int open_dir(void *machine, const char *, void **dir, struct rfs_err *)
 {
 	struct copies_machine *m = machine;
 	const struct copies_dir d = {m, .ops = memfs_ops(m->disk)};
 
-	(void)path;
-	(void)err;
 	if (EXCUSED(COPY_LOADS_FROM_SOUND_DISK))
 		memfs_heal(m->disk);
 	*dir = mem_dup(&d, sizeof(d));
 	return 0;
 }
 
-static int lock_dir(void *dir, bool waits)
+static int lock_dir(void *, bool)
 {
-	(void)dir;
-	(void)waits;
 	return 0;
 }
 
@@ -206,18 +202,15 @@ static int create_file(void *dir, const char *name, FILE **out)
 	return note_result(dir, open_stream(dir, name, true, out));
 }
 
-static int sync_file(void *dir, FILE *out)
+static int sync_file(void *dir, FILE *)
 {
 	struct copies_dir *d = dir;
 
-	(void)out;
 	return note_result(d, d->ops->fdatasync(d->ops->ctx, d->fd));
 }
 
-static bool has_name(void *dir, FILE *out)
+static bool has_name(void *, FILE *)
 {
-	(void)dir;
-	(void)out;
 	return true;
 }
 

@@ -213,14 +213,12 @@ static void read_any_file(void *deployer)
 
 /* ---- checks ---- */
 
-static void check_deployment(struct sim *s, const struct store_cmd *cmd,
-                             const struct fs_result *res)
+static void check_deployment(struct sim *s, const struct store_cmd *,
+                             const struct fs_result *)
 {
 	const uint64_t number = number_in(s, "+app/a");
 	const struct tree_copy t = tree_list(&s->deployer->copier, s->newest, "+app");
 
-	(void)cmd;
-	(void)res;
 	free(t.files);
 	for (unsigned i = 0; i < N_FILES; i++)
 		if (number_in(s, path_of(i, number)) != number)

@@ -113,11 +113,10 @@ static void begin_write(void *writer)
 		       on_written);
 }
 
-static void note_going_back(void *writer, uint64_t index)
+static void note_going_back(void *writer, uint64_t)
 {
 	struct disaster_writer *w = writer;
 
-	(void)index;
 	w->has_gone_back = true;
 }
 

@@ -13,7 +13,7 @@ struct excuse *const excuses[] = {
 #include "excuses.def"
 };
 const size_t n_excuses = sizeof(excuses) / sizeof(excuses[0]);
-_Static_assert(sizeof(excuses) / sizeof(excuses[0]) <= EXCUSES_MAX, "too many excuses");
+static_assert(sizeof(excuses) / sizeof(excuses[0]) <= EXCUSES_MAX, "too many excuses");
 
 static bool prints_uses;
 

@@ -9,7 +9,6 @@
 #ifndef RFS_SIM_EXCUSES_H
 #define RFS_SIM_EXCUSES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -31,15 +31,13 @@ static void crash_later_restart(struct sim_node *v, struct rng *r)
 	sim_post(v->sim, draw_us(r), SIM_RESTART, v->at);
 }
 
-static void crash(struct sim *s, struct sim_node *v, struct rng *r)
+static void crash(struct sim *, struct sim_node *v, struct rng *r)
 {
-	(void)s;
 	crash_later_restart(v, r);
 }
 
-static void crash_all(struct sim *s, struct sim_node *v, struct rng *r)
+static void crash_all(struct sim *s, struct sim_node *, struct rng *r)
 {
-	(void)v;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		crash_later_restart(&s->nodes[i], r);
 }
@@ -80,15 +78,13 @@ static void partition(struct sim *s, struct rng *r, bool one_way, unsigned bridg
 	sim_post(s, draw_us(r), SIM_HEAL, 0);
 }
 
-static void full_partition(struct sim *s, struct sim_node *v, struct rng *r)
+static void full_partition(struct sim *s, struct sim_node *, struct rng *r)
 {
-	(void)v;
 	partition(s, r, false, SIM_NODES_MAX);
 }
 
-static void one_way_partition(struct sim *s, struct sim_node *v, struct rng *r)
+static void one_way_partition(struct sim *s, struct sim_node *, struct rng *r)
 {
-	(void)v;
 	partition(s, r, true, SIM_NODES_MAX);
 }
 
@@ -130,15 +126,13 @@ static void transfer(struct sim *s, struct sim_node *v, struct rng *r)
 	}
 }
 
-static bool can_change(struct sim *s, const struct sim_node *v)
+static bool can_change(struct sim *s, const struct sim_node *)
 {
-	(void)v;
 	return !(s->is_forked && EXCUSED(FORK_NEEDS_FIXED_MEMBERS));
 }
 
-static void change(struct sim *s, struct sim_node *v, struct rng *r)
+static void change(struct sim *s, struct sim_node *, struct rng *r)
 {
-	(void)v;
 	operator_shuffle(s, r);
 }
 
@@ -151,9 +145,8 @@ void propose_at_leaders(struct sim *s, const struct fs_op *op)
 
 /* ---- clients, of any load ---- */
 
-static bool has_client(struct sim *s, const struct sim_node *v)
+static bool has_client(struct sim *s, const struct sim_node *)
 {
-	(void)v;
 	for (const struct sim_host *h = s->hosts; h != NULL; h = h->next)
 		if (h->client != NULL)
 			return true;
@@ -171,30 +164,26 @@ static struct sim_host *choose_client(struct sim *s, struct rng *r)
 	return chosen;
 }
 
-static void disturb_client(struct sim *s, struct sim_node *v, struct rng *r)
+static void disturb_client(struct sim *s, struct sim_node *, struct rng *r)
 {
-	(void)v;
 	host_cause_fault(choose_client(s, r), 2000000);
 }
 
-static void expire(struct sim *s, struct sim_node *v, struct rng *r)
+static void expire(struct sim *s, struct sim_node *, struct rng *r)
 {
-	(void)v;
 	host_end_session(choose_client(s, r));
 }
 
-static bool has_locks(struct sim *s, const struct sim_node *v)
+static bool has_locks(struct sim *s, const struct sim_node *)
 {
-	(void)v;
 	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++)
 		if (l->state == LOAD_RUNS && l->kind->n_locked > 0)
 			return true;
 	return false;
 }
 
-static void break_locks(struct sim *s, struct sim_node *v, struct rng *r)
+static void break_locks(struct sim *s, struct sim_node *, struct rng *r)
 {
-	(void)v;
 	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++) {
 		struct fs_op op = {.kind = FS_OP_LOCK_BREAK};
 
@@ -206,11 +195,10 @@ static void break_locks(struct sim *s, struct sim_node *v, struct rng *r)
 }
 
 /* The limit leaves room for one number in each key, so a put always succeeds in the end. */
-static void set_quotas(struct sim *s, struct sim_node *v, struct rng *r)
+static void set_quotas(struct sim *s, struct sim_node *, struct rng *r)
 {
 	uint64_t bytes = rng_permille(r, 700) ? 8 * rng_between(r, SIM_KEYS, 2 * SIM_NUMBERS) : 0;
 
-	(void)v;
 	if (bytes != 0 && !EXCUSED(QUOTA_OUTLASTS_FAULTS))
 		bytes = 1;
 	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++)
@@ -255,24 +243,21 @@ static void fail_call(struct sim_node *v, enum memfs_call call, struct rng *r)
 	memfs_fail(v->disk, call, rng_between(r, 1, 3), -EIO);
 }
 
-static void io_error(struct sim *s, struct sim_node *v, struct rng *r)
+static void io_error(struct sim *, struct sim_node *v, struct rng *r)
 {
 	static const enum memfs_call calls[] = {MEMFS_PWRITE, MEMFS_PWRITE,   MEMFS_RENAME,
 	                                        MEMFS_UNLINK, MEMFS_SYNC_DIR, MEMFS_OPEN};
 
-	(void)s;
 	fail_call(v, calls[rng_below(r, 6)], r);
 }
 
-static void sync_error(struct sim *s, struct sim_node *v, struct rng *r)
+static void sync_error(struct sim *, struct sim_node *v, struct rng *r)
 {
-	(void)s;
 	fail_call(v, MEMFS_FDATASYNC, r);
 }
 
-static void short_write(struct sim *s, struct sim_node *v, struct rng *r)
+static void short_write(struct sim *, struct sim_node *v, struct rng *r)
 {
-	(void)s;
 	disk_note_shortage(v); /* the log takes it for a full disk */
 	memfs_short_write(v->disk, rng_between(r, 1, 3), rng_between(r, 1, 600));
 }
@@ -313,16 +298,14 @@ static bool can_lose_data(struct sim *s, const struct sim_node *v)
 	return operator_may_lose(s, v);
 }
 
-static void rot(struct sim *s, struct sim_node *v, struct rng *r)
+static void rot(struct sim *, struct sim_node *v, struct rng *r)
 {
-	(void)s;
 	crash_later_restart(v, r);
 	v->rot = rng_next(r) | 1;
 }
 
-static void wipe(struct sim *s, struct sim_node *v, struct rng *r)
+static void wipe(struct sim *, struct sim_node *v, struct rng *r)
 {
-	(void)s;
 	crash_later_restart(v, r);
 	node_wipe(v);
 }

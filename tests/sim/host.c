@@ -122,15 +122,13 @@ static void wake_at(void *ctx, uint64_t at_ms)
 	}
 }
 
-static size_t count_unsent_bytes(const struct client_conn *c)
+static size_t count_unsent_bytes(const struct client_conn *)
 {
-	(void)c;
 	return 0;
 }
 
-static uint64_t measure_lookup_ms(const struct client_conn *c)
+static uint64_t measure_lookup_ms(const struct client_conn *)
 {
-	(void)c;
 	return 0;
 }
 

@@ -24,7 +24,6 @@
 #ifndef RFS_SIM_KEPT_H
 #define RFS_SIM_KEPT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

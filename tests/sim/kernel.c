@@ -354,11 +354,8 @@ static enum call_kind find_call_kind(const struct mount *m, pid_t tid)
 	return CALL_UNKNOWN;
 }
 
-static enum process_answer never_reads_at_offset(const struct mount *m, pid_t tid, uint64_t ino)
+static enum process_answer never_reads_at_offset(const struct mount *, pid_t, uint64_t)
 {
-	(void)ino;
-	(void)m;
-	(void)tid;
 	return PROCESS_NO;
 }
 
@@ -393,10 +390,8 @@ static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *par
 
 /* Answers two of the mount's questions with "no": no simulated process is a forked worker, and none calls
  * open_by_handle_at(2). */
-static bool is_never_called(const struct mount *m, pid_t tid)
+static bool is_never_called(const struct mount *, pid_t)
 {
-	(void)m;
-	(void)tid;
 	return false;
 }
 

@@ -109,10 +109,8 @@ static void create_file(void *locker)
 }
 
 /* A process ends each round with an unlock, so it need not know which locks have survived. */
-static void ignore_locks(void *ctx, struct reader locks)
+static void ignore_locks(void *, struct reader)
 {
-	(void)ctx;
-	(void)locks;
 }
 
 static void start_lockers(struct sim_load *load)

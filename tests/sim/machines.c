@@ -76,7 +76,7 @@ static bool is_listed(const struct raftctl_run *run, const struct sim_node *v)
 	return run->contact == NULL || v == run->contact;
 }
 
-static struct cluster *connect_to_nodes(const struct host *h, struct rfs_err *err)
+static struct cluster *connect_to_nodes(const struct host *h, struct rfs_err *)
 {
 	struct raftctl_run *run = run_of(h);
 	struct cluster *c = &run->blocking.cluster;
@@ -86,7 +86,6 @@ static struct cluster *connect_to_nodes(const struct host *h, struct rfs_err *er
 	        .cluster = "sim", .fails_refused = true, .asks_with_hello = true};
 	struct client_shell shell;
 
-	(void)err;
 	kill_if_due(run);
 	rfs_check(raftctl->client == NULL);
 	admin_wait(s, 0);
@@ -162,11 +161,10 @@ static bool has_item(const struct host *h, enum host_item item)
 	return false;
 }
 
-static int set_mark(const struct host *h, enum host_item mark, bool is_set, struct rfs_err *err)
+static int set_mark(const struct host *h, enum host_item mark, bool is_set, struct rfs_err *)
 {
 	struct admin_host *files = admin_host_of(node_of(h));
 
-	(void)err;
 	kill_if_due(run_of(h));
 	*(mark == ITEM_LEARNER_MARK ? &files->rebuilds_standby : &files->is_rejoining) = is_set;
 	return 0;
@@ -184,9 +182,8 @@ static struct fence_facts read_fence(const struct host *h)
 	return splits_read_fence(node_of(h));
 }
 
-static int ask_to_yield(const struct host *h, const char *contact, struct rfs_err *err)
+static int ask_to_yield(const struct host *h, const char *contact, struct rfs_err *)
 {
-	(void)err;
 	kill_if_due(run_of(h));
 	(void)snprintf(node_of(h)->yield_to, sizeof(node_of(h)->yield_to), "%s", contact);
 	return 0;
@@ -204,11 +201,10 @@ void machines_wipe(struct raftctl_run *run)
 	v->joins = run->has_wiped = true;
 }
 
-static int set_data_aside(const struct host *h, struct rfs_err *err)
+static int set_data_aside(const struct host *h, struct rfs_err *)
 {
 	struct raftctl_run *run = run_of(h);
 
-	(void)err;
 	kill_if_due(run);
 	if (run->contact != NULL)
 		sim_trace(run->on->sim, "host %u: joins at node %u", run->on->at + 1,
@@ -243,7 +239,7 @@ static bool takes_standby_token(const struct raftctl_run *run)
 	return listed != NULL ? listed->is_standby : run->has_standby_token;
 }
 
-static int enroll_again(const struct host *h, const char *contact, const char *unused_token,
+static int enroll_again(const struct host *h, const char *contact, const char *,
                         struct rfs_err *err)
 {
 	const struct raftctl_run *run = run_of(h);
@@ -253,7 +249,6 @@ static int enroll_again(const struct host *h, const char *contact, const char *u
 	int rc = admin_add_token(run->contact, cert_host_of(run->on), takes_standby_token(run),
 	                         token);
 
-	(void)unused_token;
 	if (rc != 0)
 		return rfs_err_set(err, rc, "%s gives no token", contact);
 	if (is_new) {
@@ -273,13 +268,12 @@ static int enroll_again(const struct host *h, const char *contact, const char *u
 	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s gives no certificate", contact);
 }
 
-static int replace_keys(const struct host *h, struct rfs_err *err)
+static int replace_keys(const struct host *h, struct rfs_err *)
 {
 	struct admin_host *files = admin_host_of(node_of(h));
 	struct cert_host *used = cert_host_of(node_of(h));
 	const struct roster old = used->roster;
 
-	(void)err;
 	kill_if_due(run_of(h));
 	*used = *files->new_keys;
 	files->new_keys->roster = old;
@@ -300,10 +294,8 @@ static int return_certificate(const struct host *h, bool is_new, struct rfs_err 
 
 /* ---- what cannot fail on a simulated machine ---- */
 
-static int succeed(const struct host *h, struct rfs_err *err)
+static int succeed(const struct host *, struct rfs_err *)
 {
-	(void)h;
-	(void)err;
 	return 0;
 }
 
@@ -312,16 +304,13 @@ static int keep_identity(struct host *h, struct rfs_err *err)
 	return succeed(h, err);
 }
 
-static bool has_mount(const char *path, bool must_be_fresh)
+static bool has_mount(const char *, bool)
 {
-	(void)path;
-	(void)must_be_fresh;
 	return true;
 }
 
-static int probe_address(const char *host)
+static int probe_address(const char *)
 {
-	(void)host;
 	return 0;
 }
 

@@ -135,10 +135,8 @@ static void begin_round(void *mapper)
 }
 
 /* The host ends each round with an unlock, so it need not know which locks have survived. */
-static void ignore_locks(void *ctx, struct reader locks)
+static void ignore_locks(void *, struct reader)
 {
-	(void)ctx;
-	(void)locks;
 }
 
 static void start_mappers(struct sim_load *load)

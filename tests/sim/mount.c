@@ -38,9 +38,8 @@ static bool can_change(const struct sim_mount *m)
 
 /* ---- a mount's life ---- */
 
-static void on_session_lost(void *ctx, uint64_t session)
+static void on_session_lost(void *ctx, uint64_t)
 {
-	(void)session;
 	((struct sim_mount *)ctx)->locked = false;
 }
 

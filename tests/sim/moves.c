@@ -248,13 +248,12 @@ void moves_move_node(struct sim_node *v)
 
 /* During the faults, there is no administrator with a model of the machines. So the next two functions replace those of
  * machines.c. */
-static struct cluster *connect_as_listed(const struct host *h, struct rfs_err *err)
+static struct cluster *connect_as_listed(const struct host *h, struct rfs_err *)
 {
 	struct raftctl_run *run = h->machine_ctx;
 	struct cluster *c = &run->blocking.cluster;
 	const struct sim *s = run->on->sim;
 
-	(void)err;
 	for (c->n_nodes = 0; c->n_nodes < s->plan.nodes; c->n_nodes++) {
 		const unsigned at = (unsigned)((run->on->at + c->n_nodes) % s->plan.nodes);
 

@@ -200,11 +200,9 @@ static void send(void *ctx, raft_id to, const struct wire_message *m)
 	net_send(((struct sim_node *)ctx)->sim, ctx, to, m);
 }
 
-static void members_changed(void *ctx, const struct raft_conf *conf)
+static void members_changed(void *, const struct raft_conf *)
 {
-	(void)ctx;
 	/* connections.c looks for new members by itself */
-	(void)conf;
 }
 
 static uint32_t version_of(void *ctx, raft_id id)
@@ -301,12 +299,11 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 	return 0;
 }
 
-static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
+static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *)
 {
 	const struct sim_node *v = ctx;
 	const uint64_t n = v->sim->certs != NULL ? 1 : v->sim->plan.founders;
 
-	(void)err;
 	for (unsigned i = 0; i < n && !v->joins && v->id <= n; i++) {
 		conf->voters[conf->n_voters++] = i + 1;
 		(void)raft_conf_set_member(conf, i + 1, moves_listed_address(v, i), false);
@@ -337,10 +334,8 @@ static bool disk_room(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes)
 	return true;
 }
 
-static void version_raised(void *ctx, uint32_t version)
+static void version_raised(void *, uint32_t)
 {
-	(void)ctx;
-	(void)version;
 }
 
 static bool is_planned_error(const struct sim_node *v, int code)

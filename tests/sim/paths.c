@@ -114,9 +114,8 @@ static void note_size(struct kernel *k, const struct fuse_attr *attr)
 		k->appended.size = max_u64(k->appended.size, attr->size);
 }
 
-static void on_attributes(struct process *p, int err, const void *body, size_t len)
+static void on_attributes(struct process *p, int err, const void *body, size_t)
 {
-	(void)len;
 	if (err != 0) {
 		end_attempt(p, err);
 		return;
@@ -146,9 +145,8 @@ static uint64_t ino_of_entry(int err, const void *body)
 	return err == 0 ? ((const struct fuse_entry_out *)body)->nodeid : 0;
 }
 
-static void on_looked_up(struct process *p, int err, const void *body, size_t len)
+static void on_looked_up(struct process *p, int err, const void *body, size_t)
 {
-	(void)len;
 	if (err != 0 && err != -ENOENT) {
 		end_attempt(p, err);
 		return;
@@ -167,9 +165,8 @@ static void look_up_unknown_name(struct process *p)
 	send_name(p, FUSE_LOOKUP, on_looked_up);
 }
 
-static void on_revalidated(struct process *p, int err, const void *body, size_t len)
+static void on_revalidated(struct process *p, int err, const void *body, size_t)
 {
-	(void)len;
 	if (err == -EINTR || err == -ENOMEM) {
 		end_attempt(p, err);
 	} else if (ino_of_entry(err, body) == p->walk.ino) {
@@ -212,11 +209,10 @@ static void install_file(struct process *p, const struct fuse_open_out *out)
 	p->fds[p->call.fd] = f;
 }
 
-static void on_completed(struct process *p, int err, const void *body, size_t len)
+static void on_completed(struct process *p, int err, const void *body, size_t)
 {
 	const enum syscall_kind kind = p->call.kind;
 
-	(void)len;
 	if (err == 0 && kind == SYSCALL_OPEN) {
 		install_file(p, body);
 	} else if (err == 0 && kind == SYSCALL_MKDIR) {
@@ -230,11 +226,10 @@ static void on_completed(struct process *p, int err, const void *body, size_t le
 	end_attempt(p, err);
 }
 
-static void on_created(struct process *p, int err, const void *body, size_t len)
+static void on_created(struct process *p, int err, const void *body, size_t)
 {
 	const struct fuse_entry_out *entry = body;
 
-	(void)len;
 	if (err == 0) {
 		p->walk.ino = entry->nodeid;
 		set_dentry(p, p->walk.name, entry->nodeid);

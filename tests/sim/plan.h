@@ -9,7 +9,6 @@
 #ifndef RFS_SIM_PLAN_H
 #define RFS_SIM_PLAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../../src/base/err.h"

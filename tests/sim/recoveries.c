@@ -20,19 +20,17 @@ static void cancel_yield(void *node)
 	((struct sim_node *)node)->yield_to[0] = '\0';
 }
 
-static int write_left_out(void *node, const struct left_out *list, struct rfs_err *err)
+static int write_left_out(void *node, const struct left_out *list, struct rfs_err *)
 {
 	const struct sim_node *v = node;
 
-	(void)err;
 	if (v->sim->admin != NULL)
 		admin_host_of(v)->left_out = *list;
 	return 0;
 }
 
-static int write_end_of_log(void *node, const struct wire_recovery *end, struct rfs_err *err)
+static int write_end_of_log(void *node, const struct wire_recovery *end, struct rfs_err *)
 {
-	(void)err;
 	((struct sim_node *)node)->recovery = *end;
 	return 0;
 }

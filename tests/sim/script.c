@@ -86,7 +86,7 @@ static const struct script scripts[] = {
 /* clang-format on */
 
 #define N_SCRIPTS (sizeof(scripts) / sizeof(scripts[0]))
-_Static_assert(N_SCRIPTS < 64, "a mask has a bit for each script");
+static_assert(N_SCRIPTS < 64, "a mask has a bit for each script");
 
 static uint64_t mask_of_file(enum script_file file)
 {

@@ -41,7 +41,6 @@
 #define RFS_SIM_SIM_H
 
 #include <setjmp.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "../../src/base/buf.h"
 #include "../../src/base/log.h"

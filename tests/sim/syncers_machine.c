@@ -16,9 +16,8 @@
 
 /* ---- time and crashes ---- */
 
-static void do_nothing(void *ctx)
+static void do_nothing(void *)
 {
-	(void)ctx;
 }
 
 static void pause_agent(struct syncer *m)
@@ -93,20 +92,18 @@ static void on_send(void *syncer, const struct fs_op *op)
 }
 
 /* The host can crash while its write is on the way. */
-static void on_change(void *syncer, struct client_req *request)
+static void on_change(void *syncer, struct client_req *)
 {
 	struct syncer *m = syncer;
 
-	(void)request;
 	if (m->first_kind == FS_OP_TXN || m->first_kind == FS_OP_PUT)
 		(void)survives(m, 2000);
 	m->asked_us = m->host->sim->now_us;
 }
 
 /* The client's own timers end the wait. */
-static void wait_for_reply(void *syncer, uint64_t ms)
+static void wait_for_reply(void *syncer, uint64_t)
 {
-	(void)ms;
 	pause_agent(syncer);
 }
 
@@ -201,12 +198,11 @@ static int save_report(void *syncer, struct fs_str report, struct rfs_err *err)
 }
 
 static int write_piece(void *copy, const struct sync_file *f, uint64_t offset, struct fs_str data,
-                       struct rfs_err *err)
+                       struct rfs_err *)
 {
 	struct synced_copy *c = copy;
 	unsigned i = 0;
 
-	(void)err;
 	if (S_ISDIR(f->attr.mode))
 		return 0;
 	while (i < SYNCED_FILES && strcmp(synced_paths[i] + sizeof(SYNCED_DIR), f->path) != 0)
@@ -338,9 +334,8 @@ static void release_service(void *syncer)
 	((struct syncer *)syncer)->is_reserved = false;
 }
 
-static bool has_reloaded_last(void *syncer)
+static bool has_reloaded_last(void *)
 {
-	(void)syncer;
 	return true;
 }
 
@@ -349,9 +344,8 @@ static bool was_stopped_by_user(void *syncer)
 	return ((const struct syncer *)syncer)->service.is_stopped;
 }
 
-static bool has_running_part(void *syncer)
+static bool has_running_part(void *)
 {
-	(void)syncer;
 	return false;
 }
 

@@ -64,10 +64,8 @@ void syscall_end(struct process *p, int result)
 	p->on_return(p);
 }
 
-static void on_last_reply(struct process *p, int err, const void *body, size_t len)
+static void on_last_reply(struct process *p, int err, const void *, size_t)
 {
-	(void)body;
-	(void)len;
 	syscall_end(p, err);
 }
 
@@ -105,11 +103,10 @@ static void send_read(struct process *p, const struct open_file *f)
 	syscall_send(p, FUSE_READ, f->ino, &in, sizeof(in), on_read);
 }
 
-static void on_written(struct process *p, int err, const void *body, size_t len)
+static void on_written(struct process *p, int err, const void *body, size_t)
 {
 	struct kernel *k = p->kernel;
 
-	(void)len;
 	if (err == 0 && p->fds[p->call.fd]->ino == k->appended.ino)
 		k->appended.size = max_u64(k->appended.size, p->call.offset + p->call.size);
 	syscall_end(p, err != 0 ? err : (int)((const struct fuse_write_out *)body)->size);
@@ -136,9 +133,8 @@ static void send_fsync(struct process *p, const struct open_file *f)
 	syscall_send(p, FUSE_FSYNC, f->ino, &in, sizeof(in), on_last_reply);
 }
 
-static void on_lock_tested(struct process *p, int err, const void *body, size_t len)
+static void on_lock_tested(struct process *p, int err, const void *body, size_t)
 {
-	(void)len;
 	syscall_end(p, err != 0 ? err : (int)((const struct fuse_lk_out *)body)->lk.type);
 }
 
@@ -193,10 +189,8 @@ static void send_set_owner(struct process *p, const struct open_file *f)
 
 /* Linux does not wait for the reply to FUSE_RELEASE. The simulated close(2) does, which is harmless because the mount
  * replies at once. */
-static void on_released(struct process *p, int err, const void *body, size_t len)
+static void on_released(struct process *p, int err, const void *, size_t)
 {
-	(void)body;
-	(void)len;
 	rfs_check(err == 0);
 	syscall_end(p, p->call.result);
 }
@@ -217,10 +211,8 @@ static void drop_closed_file(struct process *p)
 	syscall_send(p, opcode, ino, &in, sizeof(in), on_released);
 }
 
-static void on_flushed(struct process *p, int err, const void *body, size_t len)
+static void on_flushed(struct process *p, int err, const void *, size_t)
 {
-	(void)body;
-	(void)len;
 	p->call.result = err;
 	syscall_continue(p, drop_closed_file);
 }

@@ -227,9 +227,8 @@ static void on_pipe_frame(void *conn, unsigned from_end, const struct frame *f)
 	post_delivery(c, from_end);
 }
 
-static void on_pipe_end(void *conn, int code)
+static void on_pipe_end(void *conn, int)
 {
-	(void)code;
 	shut_stream(conn, TO_HOST);
 }
 

@@ -267,11 +267,10 @@ static void write_and_read(struct transfers *t)
 		sim_fail(t->sim, "the read has returned %llu bytes", ull(t->large.bytes));
 }
 
-static void on_chunk(void *transfers, const void *p, size_t n, const struct rfs_err *err)
+static void on_chunk(void *transfers, const void *p, size_t, const struct rfs_err *err)
 {
 	struct transfers *t = transfers;
 
-	(void)n;
 	if (p != NULL ||
 	    (err->code == -EAGAIN && t->has_failover && EXCUSED(FAILOVER_DELAYS_TRANSFER)))
 		return;

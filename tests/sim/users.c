@@ -204,9 +204,8 @@ static void change_rights(struct sim *s, struct sim_user *admin)
 
 /* ---- watches ---- */
 
-static void on_events(void *ctx, const struct wire_events *ev)
+static void on_events(void *, const struct wire_events *ev)
 {
-	(void)ctx;
 	(void)ev; /* watch_leaks.c has checked the events when the node sent them */
 }
 

@@ -291,10 +291,8 @@ static void start_walkers(struct sim_load *load)
 		boot(load, &s->walkers[i], i);
 }
 
-static void check_walkers(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+static void check_walkers(struct sim *s, const struct store_cmd *, const struct fs_result *)
 {
-	(void)cmd;
-	(void)res;
 	for (unsigned i = 0; i < s->plan.walkers; i++)
 		dcache_check(&s->walkers[i].dcache);
 }

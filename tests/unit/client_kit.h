@@ -93,9 +93,8 @@ static inline void setup_started(void)
 	start(1, 3);
 }
 
-static inline void on_closed(void *ctx)
+static inline void on_closed(void *)
 {
-	(void)ctx;
 	n_closed++;
 	client = NULL;
 }

@@ -12,21 +12,18 @@ static pid_t child_pid, parent_pid; /* the only two processes that are parent an
 static enum process_answer descriptor_answer = PROCESS_UNKNOWN;
 static bool threads_are_idle; /* the answer of has_handled_reply() */
 
-static uint64_t now_ms(const struct mount *m)
+static uint64_t now_ms(const struct mount *)
 {
-	(void)m;
 	return shell_ms;
 }
 
-static uint64_t date_ns(const struct mount *m)
+static uint64_t date_ns(const struct mount *)
 {
-	(void)m;
 	return shell_ms * 1000000;
 }
 
-static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms)
+static void set_timer(struct mount *, enum mount_timer timer, uint64_t after_ms)
 {
-	(void)m;
 	timer_due_ms[timer] = shell_ms + after_ms;
 }
 
@@ -37,18 +34,13 @@ static inline void run_timer(struct mount *m, enum mount_timer timer)
 	mount_on_timer(m, timer);
 }
 
-static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags)
+static enum process_answer has_descriptor(const struct mount *, pid_t, uint64_t, int)
 {
-	(void)m;
-	(void)tid;
-	(void)ino;
-	(void)flags;
 	return descriptor_answer;
 }
 
-static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t other)
+static enum process_answer descends_from(const struct mount *, pid_t tid, pid_t other)
 {
-	(void)m;
 	return tid == other || (tid == child_pid && other == parent_pid) ? PROCESS_YES : PROCESS_NO;
 }
 
@@ -59,9 +51,8 @@ static bool get_ids(const struct mount *, pid_t tid, pid_t *process, pid_t *pare
 	return tid > 0;
 }
 
-static pid_t find_newest(const struct mount *m)
+static pid_t find_newest(const struct mount *)
 {
-	(void)m;
 	return 0;
 }
 
@@ -70,10 +61,8 @@ static bool has_handled_reply(const struct mount *, pid_t, uint64_t *)
 	return threads_are_idle;
 }
 
-static enum caller_signals read_signals(const struct mount *m, pid_t tid)
+static enum caller_signals read_signals(const struct mount *, pid_t)
 {
-	(void)m;
-	(void)tid;
 	return CALLER_UNKNOWN;
 }
 

@@ -11,9 +11,8 @@ static uint64_t sessions[2], seqs[2];
 static struct store_lock_news news[NEWS_MAX];
 static size_t n_news;
 
-static inline void note_news(void *ctx, const struct store_lock_news *n)
+static inline void note_news(void *, const struct store_lock_news *n)
 {
-	(void)ctx;
 	ck_assert_uint_lt(n_news, NEWS_MAX);
 	news[n_news++] = *n;
 }

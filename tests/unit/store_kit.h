@@ -71,11 +71,8 @@ static inline void kit_temp_dir(char dir[256])
 	ck_assert_ptr_nonnull(mkdtemp(dir));
 }
 
-static inline int kit_remove_one(const char *path, const struct stat *st, int flag, struct FTW *ftw)
+static inline int kit_remove_one(const char *path, const struct stat *, int, struct FTW *)
 {
-	(void)st;
-	(void)flag;
-	(void)ftw;
 	return remove(path);
 }
 

@@ -20,11 +20,10 @@ static struct wire_addresses sent;
 /* NOLINTBEGIN(misc-unused-parameters): stubs */
 /* clang-format off */
 const struct raft_conf *core_conf(const struct core *c) { return &c->conf; }
-const struct replica_shell *core_shell(const struct core *c)
+const struct replica_shell *core_shell(const struct core *)
 {
 	static const struct replica_shell without_certificates;
 
-	(void)c;
 	return &without_certificates;
 }
 

@@ -898,9 +898,8 @@ END_TEST
 
 static unsigned n_done;
 
-static void on_survey_done(void *ctx)
+static void on_survey_done(void *)
 {
-	(void)ctx;
 	n_done++;
 }
 

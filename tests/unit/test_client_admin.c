@@ -7,11 +7,8 @@
 
 static uint64_t request_id;
 
-static void on_admin(void *ctx, int code, const char *text)
+static void on_admin(void *, int, const char *)
 {
-	(void)ctx;
-	(void)code;
-	(void)text;
 }
 
 /* Ask the client to repeat its request, wait until it has done so, and return the request's deadline. */

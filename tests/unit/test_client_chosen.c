@@ -2,10 +2,8 @@
  * requests to this node first. */
 #include "client_kit.h"
 
-static void on_events(void *ctx, const struct wire_events *ev)
+static void on_events(void *, const struct wire_events *)
 {
-	(void)ctx;
-	(void)ev;
 }
 
 static void choose(uint64_t node)

@@ -72,11 +72,8 @@ START_TEST(test_a_silent_node_only_delays_the_client)
 }
 END_TEST
 
-static void on_admin(void *ctx, int code, const char *text)
+static void on_admin(void *, int, const char *)
 {
-	(void)ctx;
-	(void)code;
-	(void)text;
 }
 
 START_TEST(test_a_request_for_another_node_ends_the_head_start)

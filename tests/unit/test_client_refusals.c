@@ -85,9 +85,8 @@ static struct wire_request *request(uint64_t session, uint64_t seq, uint64_t low
 	return &r;
 }
 
-static bool is_session_7(void *ctx, uint64_t session)
+static bool is_session_7(void *, uint64_t session)
 {
-	(void)ctx;
 	return session == 7;
 }
 

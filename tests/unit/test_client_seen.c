@@ -6,9 +6,8 @@
 static const struct wire_fingerprint today = {{100, 5}, 11, 12}, yesterday = {{40, 6}, 21, 22};
 static unsigned n_went_back;
 
-static void on_went_back(void *ctx, uint64_t index)
+static void on_went_back(void *, uint64_t index)
 {
-	(void)ctx;
 	ck_assert_uint_eq(index, yesterday.pos.index);
 	n_went_back++;
 }

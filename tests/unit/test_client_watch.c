@@ -8,9 +8,8 @@ static unsigned calls, empty_calls;
 static struct client_watch *watch;
 static uint64_t end_at; /* the callback ends the watch when it gets the change with this index */
 
-static void on_events(void *ctx, const struct wire_events *ev)
+static void on_events(void *, const struct wire_events *ev)
 {
-	(void)ctx;
 	calls++;
 	empty_calls += ev->n == 0;
 	if (ev->lost_to != 0) {
@@ -194,9 +193,8 @@ END_TEST
 static unsigned n_recent;
 static size_t recent_events;
 
-static void on_recent(void *ctx, const struct wire_events *ev)
+static void on_recent(void *, const struct wire_events *ev)
 {
-	(void)ctx;
 	n_recent++;
 	recent_events = ev != NULL ? ev->n : 0;
 	client_watch_end(watch);

@@ -3,17 +3,14 @@
 #include <unistd.h>
 #include "../../src/cluster/local/connection.h"
 
-static void on_answer(uv_poll_t *h, int status, int events)
+static void on_answer(uv_poll_t *h, int, int)
 {
-	(void)status;
-	(void)events;
 	*(bool *)h->data = true;
 	(void)uv_poll_stop(h);
 }
 
-static void on_distant_timer(uv_timer_t *t)
+static void on_distant_timer(uv_timer_t *)
 {
-	(void)t;
 }
 
 /* If connection_poll() waits after the answer, this test runs into its time limit. */

@@ -741,16 +741,13 @@ static void catch_up_slowly(struct wire_status *st, struct wire_status *leader)
 	st->applied++;
 }
 
-static void send_snapshot(struct wire_status *st, struct wire_status *leader)
+static void send_snapshot(struct wire_status *, struct wire_status *leader)
 {
-	(void)st;
 	leader->members[0].snapshot_sent++;
 }
 
-static void stand_still(struct wire_status *st, struct wire_status *leader)
+static void stand_still(struct wire_status *, struct wire_status *)
 {
-	(void)st;
-	(void)leader;
 }
 
 START_TEST(test_a_node_that_is_behind_is_a_problem_unless_it_advances)
@@ -1047,10 +1044,8 @@ START_TEST(test_hosts_whose_mounts_need_the_upgrade_are_named)
 }
 END_TEST
 
-static bool is_never_own(const struct wire_mount *m, const void *ctx)
+static bool is_never_own(const struct wire_mount *, const void *)
 {
-	(void)m;
-	(void)ctx;
 	return false;
 }
 

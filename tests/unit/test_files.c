@@ -18,9 +18,8 @@ static _Atomic unsigned lines;
 static _Atomic bool waits;
 static char last_line[256];
 
-static void on_line(enum log_level level, const char *text)
+static void on_line(enum log_level, const char *text)
 {
-	(void)level;
 	(void)strncpy(last_line, text, sizeof(last_line) - 1);
 	atomic_store(&waits, strstr(text, "too many open files") != NULL);
 	atomic_fetch_add(&lines, 1);

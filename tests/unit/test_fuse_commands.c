@@ -49,15 +49,13 @@ static pid_t fork_worker(pid_t parent)
 	return tid;
 }
 
-static uint64_t now_ms(const struct mount *mount)
+static uint64_t now_ms(const struct mount *)
 {
-	(void)mount;
 	return shell_ms;
 }
 
-static bool get_label(const struct mount *mount, pid_t tid, struct thread_label *label)
+static bool get_label(const struct mount *, pid_t tid, struct thread_label *label)
 {
-	(void)mount;
 	n_questions++;
 	*label = threads[tid].label;
 	return true;
@@ -73,18 +71,16 @@ static bool get_name(const struct mount *mount, pid_t tid, char name[SOURCE_PROG
 	return true;
 }
 
-static bool get_ids(const struct mount *mount, pid_t tid, pid_t *process, pid_t *parent)
+static bool get_ids(const struct mount *, pid_t tid, pid_t *process, pid_t *parent)
 {
-	(void)mount;
 	n_questions++;
 	*process = threads[tid].pid;
 	*parent = threads[tid].parent;
 	return true;
 }
 
-static bool is_worker(const struct mount *mount, pid_t pid)
+static bool is_worker(const struct mount *, pid_t pid)
 {
-	(void)mount;
 	return threads[pid].is_worker;
 }
 

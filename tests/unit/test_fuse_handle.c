@@ -39,12 +39,11 @@ static struct client_req sent[SENT];
 static size_t n_sent;
 static uint64_t answered_version;
 
-struct client_req *client_submit(struct client *c, const struct fs_op *op, uint64_t timeout_ms,
+struct client_req *client_submit(struct client *, const struct fs_op *op, uint64_t timeout_ms,
                                  client_cb cb, void *ctx)
 {
 	struct client_req *r = &sent[n_sent++];
 
-	(void)c;
 	ck_assert_uint_le(n_sent, SENT);
 	ck_assert_uint_gt(timeout_ms, 0);
 	*r = (struct client_req){.op = *op, .cb = cb, .ctx = ctx, .used = true};
@@ -63,9 +62,8 @@ void client_cancel(struct client_req *r)
 	r->used = false;
 }
 
-void client_interrupt_lock(struct client_req *r)
+void client_interrupt_lock(struct client_req *)
 {
-	(void)r;
 }
 
 void client_abandon_lock(struct client_req *r)
@@ -73,9 +71,8 @@ void client_abandon_lock(struct client_req *r)
 	client_cancel(r);
 }
 
-void client_get_info(const struct client *c, struct client_info *info)
+void client_get_info(const struct client *, struct client_info *info)
 {
-	(void)c;
 	*info = (struct client_info){0};
 }
 

@@ -43,14 +43,13 @@ struct client_req {
 static struct client_req sent[SENT];
 static size_t n_sent;
 
-struct client_req *client_submit(struct client *c, const struct fs_op *op, uint64_t timeout_ms,
+struct client_req *client_submit(struct client *, const struct fs_op *op, uint64_t timeout_ms,
                                  client_cb cb, void *ctx)
 {
 	struct client_req *r = &sent[n_sent++];
 	struct reader fence = reader_of(op->fence.p, op->fence.len);
 	struct fence_mark known;
 
-	(void)c;
 	ck_assert_uint_le(n_sent, SENT);
 	*r = (struct client_req){
 	        .op = *op, .timeout_ms = timeout_ms, .cb = cb, .ctx = ctx, .used = true};
@@ -80,9 +79,8 @@ void client_abandon_lock(struct client_req *r)
 	r->abandoned = true;
 }
 
-void client_get_info(const struct client *c, struct client_info *info)
+void client_get_info(const struct client *, struct client_info *info)
 {
-	(void)c;
 	*info = (struct client_info){.session = SESSION};
 }
 
@@ -151,27 +149,23 @@ static fuse_req_t req_of(struct call *c)
 	return (fuse_req_t)(void *)c;
 }
 
-void *fuse_req_userdata(fuse_req_t req)
+void *fuse_req_userdata(fuse_req_t)
 {
-	(void)req;
 	return &m;
 }
 
-const struct fuse_ctx *fuse_req_ctx(fuse_req_t req)
+const struct fuse_ctx *fuse_req_ctx(fuse_req_t)
 {
-	(void)req;
 	return &context;
 }
 
-int fuse_req_interrupted(fuse_req_t req)
+int fuse_req_interrupted(fuse_req_t)
 {
-	(void)req;
 	return 0;
 }
 
-void fuse_req_interrupt_func(fuse_req_t req, fuse_interrupt_func_t func, void *data)
+void fuse_req_interrupt_func(fuse_req_t, fuse_interrupt_func_t func, void *data)
 {
-	(void)req;
 	on_interrupt = func;
 	on_interrupt_data = data;
 }

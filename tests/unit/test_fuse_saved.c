@@ -44,16 +44,13 @@ static const char state_of_0_2[] =
 
 static struct mount_options options = {.timeout_ms = 10000};
 
-static uint64_t read_clock(void *ctx)
+static uint64_t read_clock(void *)
 {
-	(void)ctx;
 	return shell_ms;
 }
 
-static void never_wake(void *ctx, uint64_t at_ms)
+static void never_wake(void *, uint64_t)
 {
-	(void)ctx;
-	(void)at_ms;
 }
 
 static void init_mount(struct mount *m, uint64_t id)

@@ -19,9 +19,8 @@ const struct raft_conf *core_conf(const struct core *c)
 	return &c->conf;
 }
 
-const char *core_damage(const struct core *c)
+const char *core_damage(const struct core *)
 {
-	(void)c;
 	return NULL;
 }
 
@@ -30,30 +29,26 @@ const char *core_dir(const struct core *c)
 	return c->dir;
 }
 
-raft_id core_id(const struct core *c)
+raft_id core_id(const struct core *)
 {
-	(void)c;
 	return 1;
 }
 
-const struct replica_opts *core_opts(const struct core *c)
+const struct replica_opts *core_opts(const struct core *)
 {
 	static const struct replica_opts opts = {.incarnations_name = "peers",
 	                                         .log.ops = &file_ops_posix};
 
-	(void)c;
 	return &opts;
 }
 
-uint64_t core_now_ms(const struct core *c)
+uint64_t core_now_ms(const struct core *)
 {
-	(void)c;
 	return 0;
 }
 
-struct raft_status core_status(const struct core *c)
+struct raft_status core_status(const struct core *)
 {
-	(void)c;
 	return (struct raft_status){.last = {10, 1}};
 }
 

@@ -34,15 +34,13 @@ raft_index core_applied(const struct core *c)
 	return store_applied(c->kit.s).index;
 }
 
-const char *core_damage(const struct core *c)
+const char *core_damage(const struct core *)
 {
-	(void)c;
 	return NULL;
 }
 
-bool core_is_witness(const struct core *c)
+bool core_is_witness(const struct core *)
 {
-	(void)c;
 	return false;
 }
 
@@ -56,17 +54,15 @@ struct raft_status core_status(const struct core *c)
 	return raft_get_status(c->raft);
 }
 
-struct wal *core_wal(const struct core *c)
+struct wal *core_wal(const struct core *)
 {
-	(void)c;
 	return NULL;
 }
 
-const struct raft_conf *core_conf(const struct core *c)
+const struct raft_conf *core_conf(const struct core *)
 {
 	static const struct raft_conf conf = {.voters = {1, 2}, .n_voters = 2};
 
-	(void)c;
 	return &conf;
 }
 

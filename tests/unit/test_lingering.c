@@ -125,11 +125,8 @@ START_TEST(test_only_lingering_files_are_freed_and_only_by_the_leader)
 }
 END_TEST
 
-static void count_file(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes)
+static void count_file(void *ctx, uint64_t, uint64_t, uint64_t)
 {
-	(void)ino;
-	(void)index;
-	(void)bytes;
 	++*(unsigned *)ctx;
 }
 

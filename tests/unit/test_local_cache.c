@@ -16,9 +16,8 @@ static uint64_t clock_us, reply_delay_us;
 static uint64_t dropped[64]; /* the cached objects that the last reply has invalidated */
 static size_t n_dropped;
 
-static uint64_t exact_us(void *ctx)
+static uint64_t exact_us(void *)
 {
-	(void)ctx;
 	return clock_us;
 }
 

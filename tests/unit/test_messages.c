@@ -22,9 +22,8 @@ END_TEST
 
 static char logged[2000];
 
-static void keep_logged(enum log_level level, const char *text)
+static void keep_logged(enum log_level, const char *text)
 {
-	(void)level;
 	(void)snprintf(logged, sizeof(logged), "%s", text);
 }
 

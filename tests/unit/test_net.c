@@ -32,7 +32,7 @@ static struct addrinfo *address_new(const char *ip, struct addrinfo *next)
 	return a;
 }
 
-__typeof__(getaddrinfo) __real_getaddrinfo, __wrap_getaddrinfo;
+typeof(getaddrinfo) __real_getaddrinfo, __wrap_getaddrinfo;
 
 int __wrap_getaddrinfo(const char *node, const char *service, const struct addrinfo *hints,
                        struct addrinfo **res)

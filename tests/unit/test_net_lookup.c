@@ -28,15 +28,13 @@ struct address {
  * NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 
 /* The test's resolver. Every host name resolves to 127.0.0.1; the name "two" resolves to 127.0.0.2 first. */
-int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+int getaddrinfo(const char *name, const char *, const struct addrinfo *,
                 struct addrinfo **result)
 {
 	const bool is_node = strcmp(name, "node") == 0;
 	const unsigned n = strcmp(name, "two") == 0 ? 2 : 1;
 	struct address *list;
 
-	(void)service;
-	(void)hints;
 	queries++;
 	if (strcmp(name, "slow") == 0)
 		(void)usleep(2 * CONNECT_MS * 1000);

@@ -19,9 +19,8 @@ static uint64_t generation;
 static unsigned n_changes;
 static struct rfs_err err;
 
-static void count_change(void *ctx)
+static void count_change(void *)
 {
-	(void)ctx;
 	n_changes++;
 }
 

@@ -539,11 +539,10 @@ START_TEST(test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out)
 END_TEST
 
 /* Let the process run for 0.2 ms in every 10 ms. */
-static void lose_the_processor(int signal_number)
+static void lose_the_processor(int)
 {
 	const int saved = errno;
 
-	(void)signal_number;
 	(void)usleep(10000);
 	(void)ualarm(200, 0);
 	errno = saved;

@@ -5,9 +5,8 @@
 static unsigned requests, moves_at;
 static uint64_t from_dir, to_dir;
 
-static void answer_op(void *ctx, const struct fs_op *op, struct fs_result *res)
+static void answer_op(void *, const struct fs_op *op, struct fs_result *res)
 {
-	(void)ctx;
 	if (++requests == moves_at)
 		OK(kit_rename(&k, from_dir, "moving", to_dir, "moving", 0));
 	(void)run(op);

@@ -80,9 +80,8 @@ static void check_keys(struct store *s, const char *wanted)
 
 static struct node *node;
 
-static void check_not_closing(uv_handle_t *handle, void *ctx)
+static void check_not_closing(uv_handle_t *handle, void *)
 {
-	(void)ctx;
 	ck_assert_msg(!uv_is_closing(handle), "the node has stopped within its own call");
 }
 

@@ -9,26 +9,22 @@ static struct kit kit;
 static struct core *core;
 static struct fiber *fiber;
 
-static void pause_entry(void *ctx)
+static void pause_entry(void *)
 {
-	(void)ctx;
 	if (fiber_is_running(fiber))
 		core_pause_entry(core, fiber);
 }
 
-static int open_store(void *ctx, const struct store_opts *opts, struct store **out,
-                      struct rfs_err *err)
+static int open_store(void *, const struct store_opts *opts, struct store **out,
+                      struct rfs_err *)
 {
-	(void)ctx;
-	(void)err;
 	kit_open_opts(&kit, opts);
 	*out = kit.s;
 	return 0;
 }
 
-static void create_four_inodes(void *ctx)
+static void create_four_inodes(void *)
 {
-	(void)ctx;
 	ck_assert_int_eq(kit_put(&kit, "a/b/c/d", "text"), 0);
 }
 

@@ -245,9 +245,8 @@ static void on_leader(void *ctx, raft_id leader)
 	((struct life *)ctx)->leader = leader;
 }
 
-static void on_fatal(void *ctx, const struct rfs_err *err)
+static void on_fatal(void *, const struct rfs_err *err)
 {
-	(void)ctx;
 	ck_abort_msg("%s", err->msg);
 }
 

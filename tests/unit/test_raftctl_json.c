@@ -4,9 +4,8 @@
 #include "../../src/raftctl/core/json_text.h"
 #include "../../src/raftctl/core/output.h"
 
-static int print_bad_name(struct ctl *ctl)
+static int print_bad_name(struct ctl *)
 {
-	(void)ctl;
 	ctl_json_print(json_pack("{s:s}", "name", "caf\xe9"));
 	return CTL_DONE;
 }

@@ -291,12 +291,11 @@ START_TEST(test_entries_of_protocol_version_9_do_what_they_did_in_1_3_0)
 }
 END_TEST
 
-static int read_backup_chunk(void *backup, struct buf *chunk, struct rfs_err *error)
+static int read_backup_chunk(void *backup, struct buf *chunk, struct rfs_err *)
 {
 	struct reader *r = backup;
 	size_t n;
 
-	(void)error;
 	if (reader_left(r) < CHUNK_HEAD_BYTES)
 		return 0;
 	n = get_le32(r->p + 4) + CHUNK_FRAME_BYTES;

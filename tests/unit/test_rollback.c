@@ -7,30 +7,25 @@ enum { OWN = 1, LEADER, VOTER, LEARNER };
 #define TERM 2u
 
 /* Stubs for core.c. They model a follower whose log was rolled back to entry 10. */
-const struct raft_conf *core_conf(const struct core *c)
+const struct raft_conf *core_conf(const struct core *)
 {
 	static const struct raft_conf conf = {.voters = {OWN, LEADER, VOTER}, .n_voters = 3};
 
-	(void)c;
 	return &conf;
 }
 
-struct raft_status core_status(const struct core *c)
+struct raft_status core_status(const struct core *)
 {
-	(void)c;
 	return (struct raft_status){.term = TERM, .last = {10, TERM}};
 }
 
-struct raft *core_raft(const struct core *c)
+struct raft *core_raft(const struct core *)
 {
-	(void)c;
 	return NULL;
 }
 
-int core_step(struct core *c, struct raft_event ev)
+int core_step(struct core *, struct raft_event)
 {
-	(void)c;
-	(void)ev;
 	return 0;
 }
 

@@ -47,9 +47,8 @@ START_TEST(test_a_deadline_also_kills_a_daemon_that_ignores_sigterm)
 }
 END_TEST
 
-static int refuse_to_prepare(void *ctx)
+static int refuse_to_prepare(void *)
 {
-	(void)ctx;
 	return -EPERM;
 }
 

@@ -12,9 +12,8 @@ struct core {
 	struct raft_conf conf;
 };
 
-raft_id core_id(const struct core *c)
+raft_id core_id(const struct core *)
 {
-	(void)c;
 	return 1;
 }
 

@@ -10,9 +10,8 @@ static struct session_table t;
 static uint64_t silent[N];
 static size_t n_silent;
 
-static void note(void *ctx, uint64_t id)
+static void note(void *, uint64_t id)
 {
-	(void)ctx;
 	ck_assert_uint_lt(n_silent, N);
 	silent[n_silent++] = id;
 }

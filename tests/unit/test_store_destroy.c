@@ -15,10 +15,8 @@ static bool has_leader;         /* removed files are freed while destroy waits *
 static uint64_t now_ms;         /* at the last request */
 static void (*meanwhile)(void); /* if set, called before each request that destroy sends */
 
-static void add_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
+static void add_lingering(void *inos, uint64_t ino, uint64_t, uint64_t)
 {
-	(void)index;
-	(void)bytes;
 	buf_put_u64(inos, ino);
 }
 
@@ -33,9 +31,8 @@ static void free_like_the_leader(void)
 	buf_free(&inos);
 }
 
-static void answer_op(void *ctx, const struct fs_op *op, struct fs_result *res)
+static void answer_op(void *, const struct fs_op *op, struct fs_result *res)
 {
-	(void)ctx;
 	ck_assert_uint_lt(++requests, 100000);
 	if (meanwhile != NULL)
 		meanwhile();

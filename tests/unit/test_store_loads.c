@@ -40,10 +40,8 @@ static size_t count_freed_at_once(void)
 	return 3 + store_lingering(k.s) / 4 % 64;
 }
 
-static void note_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
+static void note_lingering(void *inos, uint64_t ino, uint64_t, uint64_t)
 {
-	(void)index;
-	(void)bytes;
 	if (((struct buf *)inos)->len < 8 * count_freed_at_once())
 		buf_put_u64(inos, ino);
 }

@@ -15,9 +15,8 @@ static void add_files(unsigned from, unsigned to)
 	}
 }
 
-static void count_change(void *n, const struct past_change *c)
+static void count_change(void *n, const struct past_change *)
 {
-	(void)c;
 	(*(size_t *)n)++;
 }
 
@@ -221,10 +220,8 @@ START_TEST(test_the_usage_is_paged_and_omits_closed_directories)
 }
 END_TEST
 
-static void note_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
+static void note_lingering(void *inos, uint64_t ino, uint64_t, uint64_t)
 {
-	(void)index;
-	(void)bytes;
 	buf_put_u64(inos, ino);
 }
 

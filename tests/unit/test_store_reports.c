@@ -11,9 +11,8 @@ static struct kit k;
 static struct buf modified;
 static unsigned n_modified;
 
-static void on_change(void *ctx, const struct store_change *c)
+static void on_change(void *, const struct store_change *c)
 {
-	(void)ctx;
 	if (c->kind != STORE_CHANGE_MODIFY)
 		return;
 	n_modified++;

@@ -285,9 +285,8 @@ END_TEST
 
 /* ---- cost ---- */
 
-static void count_change(void *n, const struct past_change *c)
+static void count_change(void *n, const struct past_change *)
 {
-	(void)c;
 	(*(size_t *)n)++;
 }
 

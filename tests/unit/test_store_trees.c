@@ -12,9 +12,8 @@
 static struct kit k, twin;
 static unsigned told; /* removed names that watches report */
 
-static void on_change(void *ctx, const struct store_change *c)
+static void on_change(void *, const struct store_change *c)
 {
-	(void)ctx;
 	told += c->kind == STORE_CHANGE_REMOVE;
 }
 

@@ -14,9 +14,8 @@ static int run_script(char *script, struct subprocess p)
 	return subprocess_wait(subprocess_start(&p));
 }
 
-static void do_nothing(int signum)
+static void do_nothing(int)
 {
-	(void)signum;
 }
 
 START_TEST(test_the_result_is_a_code_a_signal_or_an_error)

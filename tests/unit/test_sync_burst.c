@@ -5,9 +5,8 @@
 
 static uint64_t now_ms;
 
-static uint64_t read_clock(void *ctx)
+static uint64_t read_clock(void *)
 {
-	(void)ctx;
 	return now_ms;
 }
 

@@ -345,9 +345,8 @@ END_TEST
 
 static uint64_t writes_at_last_report;
 
-static void note_writes(void *ctx)
+static void note_writes(void *)
 {
-	(void)ctx;
 	writes_at_last_report = memfs_calls(k.fs, MEMFS_PWRITE);
 }
 

@@ -138,9 +138,8 @@ START_TEST(test_reset_may_follow_a_reset)
 }
 END_TEST
 
-static void notified(void *ctx)
+static void notified(void *)
 {
-	(void)ctx;
 }
 
 START_TEST(test_reset_while_the_thread_writes)

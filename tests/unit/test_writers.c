@@ -82,9 +82,8 @@ static void move(uint64_t moved, const char *from, const char *to, uint64_t inde
 	              &(struct closed_file){.ino = moved, .path = kit_str(to)}, index);
 }
 
-static void note_event(void *ctx, const struct closed_file *file)
+static void note_event(void *, const struct closed_file *file)
 {
-	(void)ctx;
 	buf_printf(&raised, "%.*s ", (int)file->path.len, file->path.p);
 }
 

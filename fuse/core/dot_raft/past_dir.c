@@ -157,12 +157,11 @@ static void point_found_done(struct request *r, const struct fs_result *res)
 	}
 }
 
-static void bad_name_done(struct request *r, const struct fs_result *res)
+static void bad_name_done(struct request *r, const struct fs_result *)
 {
 	struct rfs_err why = {0};
 	struct when w;
 
-	(void)res;
 	refuse_point(r, past_choice_parse(r->name, (int64_t)r->args.offset, &w, &why), &why);
 }
 

@@ -10,7 +10,7 @@ struct kernel_message {
 	fuse_req_t req;
 	UT_hash_handle hh, by_req;
 	size_t len;
-	uint8_t bytes[];
+	[[gnu::counted_by(len)]] uint8_t bytes[];
 };
 
 /* libfuse accepts requests only after an INIT, so pass it a made-up one that offers no features. Call this once

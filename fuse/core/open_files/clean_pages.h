@@ -7,7 +7,6 @@
 #ifndef RFS_FUSE_CLEAN_PAGES_H
 #define RFS_FUSE_CLEAN_PAGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../../../src/base/buf.h"

@@ -6,7 +6,6 @@
 #ifndef RFS_FUSE_READ_AHEAD_H
 #define RFS_FUSE_READ_AHEAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The current *run* of an open file: reads of which each begins where the previous one has ended. Initialize the struct

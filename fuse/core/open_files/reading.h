@@ -52,7 +52,7 @@ struct read_call {
 	const struct sized_version *sized; /* see sized_reads_find() */
 };
 
-enum read_step {
+enum read_step : int {
 	READ_PART,  /* fetch the range that the read(2) asks for */
 	READ_WHOLE, /* fetch the whole file, up to FS_READ_BYTES_MAX */
 	/* Fetch only the attributes, to check that the mount still has read access to the file. */

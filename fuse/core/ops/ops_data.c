@@ -177,9 +177,8 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 }
 
 /* A thread that has looked the file up before its removal must not open it without a check. */
-static void removal_done(struct request *r, const struct fs_result *res)
+static void removal_done(struct request *r, const struct fs_result *)
 {
-	(void)res;
 	for (size_t k = 0; k < MOUNT_LOOKUPS; k++)
 		if (r->mount->lookups[k].ino == r->args.ino)
 			r->mount->lookups[k].is_removed = true;
@@ -231,9 +230,8 @@ static void end_file(struct mount *m, struct file *f)
 	inode_free_if_unused(&m->inodes, i);
 }
 
-static void release_done(struct request *r, const struct fs_result *res)
+static void release_done(struct request *r, const struct fs_result *)
 {
-	(void)res;
 	rfs_check(r->args.file->is_released);
 	end_file(r->mount, r->args.file);
 }
@@ -336,11 +334,10 @@ static bool is_through_pages(const struct mount *m, const struct request_args *a
 	return m->kernel_refuses_mappings && a->lock_owner == 0;
 }
 
-static void write_done(struct request *r, const struct fs_result *res)
+static void write_done(struct request *r, const struct fs_result *)
 {
 	if (r->args.offset + r->args.size > r->inode->kernel_size)
 		r->inode->kernel_size = r->args.offset + r->args.size;
-	(void)res;
 	if (is_through_pages(r->mount, &r->args))
 		pages_note_unknown(r->mount, r->inode);
 	(void)send_reply_write(request_take(r), r->args.size);
@@ -452,22 +449,20 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		request_start(m, req, &a);
 }
 
-static void fsync_done(struct request *r, const struct fs_result *res)
+static void fsync_done(struct request *r, const struct fs_result *)
 {
 	struct file *f = r->args.file;
 	const int errnum = f->has_synced_errno ? 0 : f->deferred_errno;
 
-	(void)res;
 	f->has_synced_errno = true;
 	request_reply_code(r, errnum);
 }
 
-void op_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)
+void op_fsync(fuse_req_t req, fuse_ino_t ino, int, struct fuse_file_info *fi)
 {
 	const struct request_args a = {
 	        .kind = REQUEST_FSYNC, .done = fsync_done, .file = file_with_inode(req, fi, 0), .ino = ino};
 
-	(void)datasync;
 	if (a.file != NULL)
 		request_start(mount_of(req), req, &a);
 }

@@ -202,12 +202,11 @@ static void opendir_checked_done(struct request *r, const struct fs_result *res)
 }
 
 /* Asks the cluster only if the lookup has found a closed directory: it may be older than a grant. */
-void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *)
 {
 	struct mount *m = mount_of(req);
 	const struct last_lookup *l = entries_last_lookup(m, fuse_req_ctx(req)->pid, ino);
 
-	(void)fi;
 	if ((ino & PAST_BIT) != 0 && !past_admits(m, req))
 		(void)send_reply_err(req, EACCES);
 	else if ((ino & PAST_BIT) != 0 && past_walks_end_at(&m->walks, fuse_req_ctx(req)->pid, ino))

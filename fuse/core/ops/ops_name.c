@@ -223,9 +223,8 @@ static void depend_on_locks(struct mount *m, struct request_args *a, fuse_ino_t 
 }
 
 /* Forget a removed or renamed name. The kernel looks up both names of a rename(2) again. */
-static void name_removed_done(struct request *r, const struct fs_result *res)
+static void name_removed_done(struct request *r, const struct fs_result *)
 {
-	(void)res;
 	if (r->args.op.kind == FS_OP_RENAME)
 		kernel_cache_note_rename(r);
 	inode_remove_name(&r->mount->inodes, r->parent, fs_str_of(r->name));

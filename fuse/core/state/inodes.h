@@ -11,7 +11,6 @@
 #ifndef RFS_FUSE_INODES_H
 #define RFS_FUSE_INODES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../../../src/base/buf.h"

@@ -7,7 +7,6 @@
 #ifndef RFS_FUSE_KERNEL_INODES_H
 #define RFS_FUSE_KERNEL_INODES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../../../src/base/hash.h"
 #include "../../../src/model/op.h"

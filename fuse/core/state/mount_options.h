@@ -2,7 +2,6 @@
 #ifndef RFS_FUSE_CORE_MOUNT_OPTIONS_H
 #define RFS_FUSE_CORE_MOUNT_OPTIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "view.h"
 #include "../../../src/base/buf.h"

@@ -2,7 +2,6 @@
 #ifndef RFS_FUSE_OPEN_DIRECTORIES_H
 #define RFS_FUSE_OPEN_DIRECTORIES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../../../src/base/buf.h"

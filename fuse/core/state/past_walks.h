@@ -8,7 +8,6 @@
 #ifndef RFS_FUSE_PAST_WALKS_H
 #define RFS_FUSE_PAST_WALKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -3,7 +3,6 @@
 #ifndef RFS_FUSE_REPLY_H
 #define RFS_FUSE_REPLY_H
 
-#include <stdbool.h>
 #include <sys/stat.h>
 #include "fuse_api.h"
 #include "view.h"

@@ -8,6 +8,7 @@
 #include "../../../src/model/op.h"
 #include "../../../src/model/result.h"
 
+enum read_step : int;
 struct file;
 struct request;
 
@@ -77,7 +78,7 @@ struct request_args {
 	unsigned tries;
 	uint64_t until_ms; /* when to stop trying */
 	uint64_t size, offset;
-	int read_step;   /* enum read_step */
+	enum read_step read_step;
 	int open_flags;  /* or the mask of access(2) */
 	int close_errno; /* REQUEST_CLOSE: the errno with which close(2) ends */
 };

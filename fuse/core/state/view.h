@@ -4,7 +4,6 @@
 #ifndef RFS_FUSE_VIEW_H
 #define RFS_FUSE_VIEW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "kernel_inodes.h"
 

@@ -2,8 +2,8 @@
 #include "emit.h"
 
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <string.h>
+#include "../../base/base64.h"
 #include "../../base/text.h"
 
 /* ---- JSON ---- */
@@ -40,13 +40,6 @@ static void put_json_text(struct buf *b, const char *name, const char *text)
 			buf_put_u8(b, *p);
 	}
 	put_string(b, "\"");
-}
-
-void emit_base64(struct buf *b, struct fs_str bytes)
-{
-	uint8_t *room = buf_reserve(b, ((size_t)bytes.len + 2) / 3 * 4 + 1);
-
-	b->len += (size_t)EVP_EncodeBlock(room, (const uint8_t *)bytes.p, (int)bytes.len);
 }
 
 void emit_json(struct emitter *e, const char *name, const char *json)
@@ -207,7 +200,7 @@ static void begin_bytes(struct emitter *e, uint32_t number, const char *name, si
 void emit_value_part(struct emitter *e, struct fs_str part)
 {
 	if (e->format == API_JSON)
-		emit_base64(&e->bytes, part);
+		base64_put(&e->bytes, part.p, part.len);
 	else
 		buf_put(&e->bytes, part.p, part.len);
 }

@@ -41,7 +41,6 @@ void emit_key(struct emitter *e, uint32_t number, const char *name, const struct
 bool emit_has_slash(const struct etcd_range *range, const struct etcd_key *key);
 /* Write a field that only JSON has, with `json` unchanged as its value. */
 void emit_json(struct emitter *e, const char *name, const char *json);
-void emit_base64(struct buf *b, struct fs_str bytes); /* appends only the digits */
 
 /* ---- a key in pieces ---- */
 

@@ -4,7 +4,6 @@
 #ifndef RFS_API_BUDGET_H
 #define RFS_API_BUDGET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "shell.h"

@@ -85,11 +85,10 @@ static void send_without_call(struct waiter *w, struct buf *steps, client_cb cb)
 	api_wake(w->api, 0);
 }
 
-static void on_key_removed(void *waiter, const struct fs_result *result)
+static void on_key_removed(void *waiter, const struct fs_result *)
 {
 	struct waiter *w = waiter;
 
-	(void)result;
 	w->at_leader = NULL;
 	waiter_free(w);
 }

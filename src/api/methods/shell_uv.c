@@ -3,29 +3,25 @@
 #include "../../client/uv/client_uv.h"
 #include "../exchange/api_priv.h"
 
-static uint64_t read_mono_ns(void *api)
+static uint64_t read_mono_ns(void *)
 {
-	(void)api;
 	return clock_mono_ns();
 }
 
-static uint64_t read_real_ns(void *api)
+static uint64_t read_real_ns(void *)
 {
-	(void)api;
 	return clock_real_ns();
 }
 
-static uint64_t draw_random(void *api)
+static uint64_t draw_random(void *)
 {
-	(void)api;
 	return clock_random_u64();
 }
 
 /* This timer callback is empty, because the timer only has to wake the event loop. The node calls api_work() after each
  * pass of the loop. */
-static void on_wake(uv_timer_t *t)
+static void on_wake(uv_timer_t *)
 {
-	(void)t;
 }
 
 static void wake_loop(void *api, uint64_t ms)

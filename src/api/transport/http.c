@@ -31,12 +31,11 @@ struct http_request {
 
 /* ---- answers ---- */
 
-static ssize_t read_answer(void *request, uint64_t offset, char *out, size_t bytes_max)
+static ssize_t read_answer(void *request, uint64_t, char *out, size_t bytes_max)
 {
 	struct http_request *r = request;
 	size_t n = exchange_read(&r->x, out, bytes_max);
 
-	(void)offset;
 	if (r->is_canceled || r->x.is_aborted)
 		return MHD_CONTENT_READER_END_WITH_ERROR;
 	return n > 0 ? (ssize_t)n : MHD_CONTENT_READER_END_OF_STREAM;
@@ -172,10 +171,9 @@ static enum MHD_Result receive_body(struct http_request *r, const char *data, si
 	return suspend_request(r);
 }
 
-static enum MHD_Result take_parameter(void *head, enum MHD_ValueKind kind, const char *name,
+static enum MHD_Result take_parameter(void *head, enum MHD_ValueKind, const char *name,
                                       const char *value)
 {
-	(void)kind;
 	((struct exchange_head *)head)->query |=
 	        exchange_query_bit(name, value != NULL ? value : "");
 	return MHD_YES;
@@ -220,14 +218,12 @@ static enum MHD_Result on_request(void *api, struct MHD_Connection *connection, 
 	return r->x.is_stream || r->x.is_aborted || r->is_canceled ? MHD_NO : send_answer(r);
 }
 
-static void on_request_ended(void *unused, struct MHD_Connection *connection, void **request,
-                             enum MHD_RequestTerminationCode why)
+static void on_request_ended(void *, struct MHD_Connection *connection, void **request,
+                             enum MHD_RequestTerminationCode)
 {
 	struct http_request *r = *request;
 
-	(void)unused;
 	(void)connection;
-	(void)why;
 	*request = NULL;
 	if (r == NULL)
 		return;

@@ -40,7 +40,7 @@
 
 /* One call of http2_receive() can queue an RST_STREAM for each stream that the client may open. nghttp2's queue must
  * have space for all of these frames. */
-_Static_assert(INPUT_FRAMES_MAX + CONN_STREAMS_MAX < NGHTTP2_FRAMES_MAX,
+static_assert(INPUT_FRAMES_MAX + CONN_STREAMS_MAX < NGHTTP2_FRAMES_MAX,
                "nghttp2's queue is too small");
 
 #define DEADLINE_TEXT "context deadline exceeded" /* the same text as in etcd */
@@ -206,21 +206,18 @@ static void end_request(struct stream *s)
 	s->head = NULL;
 }
 
-static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *http2)
+static int on_begin_headers(nghttp2_session *, const nghttp2_frame *, void *http2)
 {
-	(void)session;
-	(void)frame;
 	((struct http2 *)http2)->head = (struct http2_head){0};
 	return 0;
 }
 
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
-                     size_t name_len, const uint8_t *value, size_t value_len, uint8_t flags,
+                     size_t name_len, const uint8_t *value, size_t value_len, uint8_t,
                      void *http2)
 {
 	struct http2 *h = http2;
 
-	(void)flags;
 	if (http2_head_add(&h->head, (const char *)name, name_len, (const char *)value, value_len))
 		return 0;
 	(void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
@@ -228,12 +225,11 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 	return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
 
-static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *p, size_t n,
+static int on_data(nghttp2_session *session, uint8_t, int32_t id, const uint8_t *p, size_t n,
                    void *http2)
 {
 	struct stream *s = find_stream(http2, id);
 
-	(void)flags;
 	(void)nghttp2_session_consume_connection(session, n);
 	if (s != NULL && !s->x.is_ended) {
 		s->progress_ms = s->h->now_ms;
@@ -242,11 +238,10 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
 	return 0;
 }
 
-static int on_frame_received(nghttp2_session *session, const nghttp2_frame *frame, void *http2)
+static int on_frame_received(nghttp2_session *, const nghttp2_frame *frame, void *http2)
 {
 	struct stream *s;
 
-	(void)session;
 	if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0)
 		DL_FOREACH (((struct http2 *)http2)->streams, s)
 			/* The client has acknowledged our SETTINGS, which shrink each stream's window. So check the
@@ -267,11 +262,10 @@ static int on_frame_received(nghttp2_session *session, const nghttp2_frame *fram
 	return 0;
 }
 
-static int on_stream_closed(nghttp2_session *session, int32_t id, uint32_t code, void *http2)
+static int on_stream_closed(nghttp2_session *session, int32_t id, uint32_t, void *http2)
 {
 	struct stream *s = find_stream(http2, id);
 
-	(void)code;
 	if (s != NULL) {
 		(void)nghttp2_session_set_stream_user_data(session, id, NULL);
 		free_stream(http2, s);
@@ -428,11 +422,10 @@ static void submit_changes(struct http2 *h)
 
 /* If the answer is complete but the client is still sending its request, reset the stream to stop it (RFC 9113,
  * 8.1). */
-static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *http2)
+static int on_frame_sent(nghttp2_session *, const nghttp2_frame *frame, void *http2)
 {
 	struct stream *s;
 
-	(void)session;
 	if ((frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) ||
 	    (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0)
 		return 0;
@@ -513,27 +506,23 @@ void http2_check_deadlines(struct http2 *h, uint64_t now_ms)
 
 /* ---- connections ---- */
 
-static void *allocate(size_t size, void *unused)
+static void *allocate(size_t size, void *)
 {
-	(void)unused;
 	return mem_alloc(size);
 }
 
-static void deallocate(void *p, void *unused)
+static void deallocate(void *p, void *)
 {
-	(void)unused;
 	spares_free(p);
 }
 
-static void *allocate_zeroed(size_t n, size_t size, void *unused)
+static void *allocate_zeroed(size_t n, size_t size, void *)
 {
-	(void)unused;
 	return n == 1 ? mem_zalloc(size) : mem_calloc(n, size);
 }
 
-static void *reallocate(void *p, size_t size, void *unused)
+static void *reallocate(void *p, size_t size, void *)
 {
-	(void)unused;
 	return mem_realloc(p, size);
 }
 

@@ -6,7 +6,6 @@
 #define RFS_API_HTTP2_FILTER_H
 
 #include <nghttp2/nghttp2.h>
-#include <stdbool.h>
 
 /* The rate limit for RST_STREAM: a client may cancel HTTP2_RESETS_BURST streams at once, and after that
  * HTTP2_RESETS_PER_SECOND each second. */

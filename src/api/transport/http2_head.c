@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include "../../base/base64.h"
 #include "../exchange/exchange_types.h"
 #include "../../base/text.h"
 
@@ -138,7 +139,7 @@ static void put_error_details(struct buf *b, const struct api_error *error)
 	emit_number(&status, 1, "code", error->code);
 	emit_text(&status, 2, "message", error->text);
 	api_error_emit_details(error, &status);
-	emit_base64(b, fs_str_of_buf(&status.bytes));
+	base64_put(b, status.bytes.data, status.bytes.len);
 	buf_free(&status.bytes);
 }
 

@@ -64,11 +64,10 @@ static bool accept_connections(struct api_listener *l)
 	return true;
 }
 
-static void on_connection(uv_poll_t *poll, int status, int events)
+static void on_connection(uv_poll_t *poll, int status, int)
 {
 	struct api_listener *l = poll->data;
 
-	(void)events;
 	if (status < 0 || !accept_connections(l)) {
 		(void)uv_poll_stop(poll);
 		l->resume_ms = clock_mono_ms() + PAUSE_MS;

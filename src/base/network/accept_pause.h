@@ -4,7 +4,6 @@
 #ifndef RFS_BASE_ACCEPT_PAUSE_H
 #define RFS_BASE_ACCEPT_PAUSE_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #define ACCEPT_PAUSE_MS 100

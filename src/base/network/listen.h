@@ -2,7 +2,6 @@
 #ifndef RFS_BASE_LISTEN_H
 #define RFS_BASE_LISTEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 #include "../err.h"

@@ -3,7 +3,6 @@
 #ifndef RFS_BASE_LOCAL_ADDRESS_H
 #define RFS_BASE_LOCAL_ADDRESS_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 /* Returns true if `address` does not belong to this machine: no interface has it, and no local route covers it. Returns

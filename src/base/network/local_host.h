@@ -2,7 +2,6 @@
 #ifndef RFS_BASE_LOCAL_HOST_H
 #define RFS_BASE_LOCAL_HOST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "../err.h"
 

@@ -7,9 +7,8 @@
 static volatile sig_atomic_t is_pending;
 static bool is_caught;
 
-static void on_interrupt(int signum)
+static void on_interrupt(int)
 {
-	(void)signum;
 	is_pending = 1;
 }
 

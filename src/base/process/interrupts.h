@@ -2,8 +2,6 @@
 #ifndef RFS_BASE_PROCESS_INTERRUPTS_H
 #define RFS_BASE_PROCESS_INTERRUPTS_H
 
-#include <stdbool.h>
-
 /* From now on, Ctrl-C makes interrupts_pending() true. Returns false if Ctrl-C was already caught. */
 bool interrupts_catch(void);
 /* The same, also for SIGTERM and SIGHUP. Under nohup(1), SIGHUP stays ignored. */

@@ -114,9 +114,8 @@ static uv_timer_t watchdog;
 static bool is_watchdog_suspended;
 
 /* If the manager's queue is full, the manager will still find the earlier messages. */
-static void on_watchdog_timer(uv_timer_t *timer)
+static void on_watchdog_timer(uv_timer_t *)
 {
-	(void)timer;
 	send_unsent(MSG_DONTWAIT);
 	(void)send_state("WATCHDOG=1", -1, MSG_DONTWAIT);
 }

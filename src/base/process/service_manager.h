@@ -5,7 +5,6 @@
 #ifndef RFS_BASE_SERVICE_MANAGER_H
 #define RFS_BASE_SERVICE_MANAGER_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #define SERVICE_MANAGER_FIRST_FD 3 /* the number of the first descriptor that the manager passes */

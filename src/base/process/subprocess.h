@@ -3,7 +3,6 @@
 #ifndef RFS_BASE_SUBPROCESS_H
 #define RFS_BASE_SUBPROCESS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct subprocess {

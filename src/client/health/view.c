@@ -10,7 +10,7 @@
  * just started does not know that index yet. Then a node is behind if it lacks more committed entries than this. */
 #define LAG_ENTRIES_MAX 10000u
 
-_Static_assert(WIRE_MEMBERS_MAX <= 8 * sizeof(node_set), "each member needs a bit");
+static_assert(WIRE_MEMBERS_MAX <= 8 * sizeof(node_set), "each member needs a bit");
 
 const char *node_health_name(enum node_health health)
 {

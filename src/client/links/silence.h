@@ -3,7 +3,6 @@
 #ifndef RFS_CLIENT_SILENCE_H
 #define RFS_CLIENT_SILENCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* All zeros: the leader has never answered. */

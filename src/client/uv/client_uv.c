@@ -105,21 +105,18 @@ static uint64_t read_loop_ms(void *ctx)
 	return uv_now(shell_of(ctx)->loop);
 }
 
-static uint64_t read_exact_us(void *ctx)
+static uint64_t read_exact_us(void *)
 {
-	(void)ctx;
 	return clock_mono_ns() / 1000;
 }
 
-static uint64_t read_date_ms(void *ctx)
+static uint64_t read_date_ms(void *)
 {
-	(void)ctx;
 	return clock_real_ns() / 1000000;
 }
 
-static uint64_t draw_random(void *ctx)
+static uint64_t draw_random(void *)
 {
-	(void)ctx;
 	return clock_random_u64();
 }
 

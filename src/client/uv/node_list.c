@@ -48,11 +48,10 @@ static void list_read_work(uv_work_t *work)
 	free(cfg);
 }
 
-static void list_on_read(uv_work_t *work, int status)
+static void list_on_read(uv_work_t *work, int)
 {
 	struct node_list *list = work->data;
 
-	(void)status;
 	list->is_reading = false;
 	if (list->cb == NULL)
 		free(list);

@@ -306,15 +306,13 @@ static void wait_for_event(void *connection, uint64_t ms)
 	(void)connection_poll(connection, -1, (int)min_u64(ms, INTERRUPT_TURN_MS));
 }
 
-static bool is_interrupted(void *connection)
+static bool is_interrupted(void *)
 {
-	(void)connection;
 	return interrupts_pending();
 }
 
-static void name_author(void *connection, struct client_req *request)
+static void name_author(void *, struct client_req *request)
 {
-	(void)connection;
 	client_set_uid(request, getuid());
 	client_set_source(request, local_source_of_raftctl());
 }

@@ -4,10 +4,11 @@
 #define RFS_DOCTOR_FACTS_MOUNT_STATUS_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define MOUNT_STATUS_LINES_MAX 8u
+
+enum wire_link_fault : uint32_t;
 
 /* How many things of one kind the mount has, and the texts of the first ones. */
 struct mount_status_list {
@@ -34,7 +35,7 @@ struct mount_status {
 		char dir[PATH_MAX], lacks[128], error[512];
 	} saved;
 	struct link_status {
-		uint32_t fault; /* enum wire_link_fault */
+		enum wire_link_fault fault;
 		char text[160], host[256];
 	} poor_link;
 	struct mount_status_list lost_locks; /* whose files are still open */

@@ -98,9 +98,8 @@ static void forget_outdated_nodes(struct facts *f)
 
 /* ---- backups, access rules and the quota ---- */
 
-static int probe_file(const void *path, void *result)
+static int probe_file(const void *path, void *)
 {
-	(void)result;
 	return access(path, F_OK) == 0 ? 0 : -errno;
 }
 

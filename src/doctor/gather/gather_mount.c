@@ -45,9 +45,8 @@ static int probe_status(const void *mount, void *status)
 }
 
 /* The mount answers this by itself, and the kernel takes no lock for it. */
-static int probe_attribute(const void *mount, void *unused)
+static int probe_attribute(const void *mount, void *)
 {
-	(void)unused;
 	return getxattr(mount, MOUNT_XATTR_NAME, NULL, 0) < 0 ? -errno : 0;
 }
 

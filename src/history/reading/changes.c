@@ -157,7 +157,7 @@ int history_read_points(struct cluster *cluster, uint64_t newest, struct history
 
 int history_read_snapshots(struct cluster *cluster, struct history_points *out)
 {
-	_Static_assert(PAST_NAMES_MAX <= HISTORY_POINTS_PAGE, "all snapshots fit into a page");
+	static_assert(PAST_NAMES_MAX <= HISTORY_POINTS_PAGE, "all snapshots fit into a page");
 	return list_points(cluster, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES}, out);
 }
 

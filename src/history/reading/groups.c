@@ -146,9 +146,8 @@ static bool is_temporary_work(const struct history_line *dir, const struct histo
 	        line->before.ino != 0 && (line->after.ino != 0 || dir->before.ino == 0));
 }
 
-static bool is_in_replaced(const struct history_line *dir, const struct history_line *line)
+static bool is_in_replaced(const struct history_line *dir, const struct history_line *)
 {
-	(void)line;
 	return dir->is_replaced;
 }
 

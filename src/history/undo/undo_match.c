@@ -127,9 +127,8 @@ static void ask_if_alive(struct questions *all, struct tree_name *name)
 		ask_if_alive(all, child);
 }
 
-static void take_if_alive(struct undo *u, const struct question *q)
+static void take_if_alive(struct undo *, const struct question *q)
 {
-	(void)u;
 	q->name->file->is_alive = q->verdict.likeness == RESTORE_SAME;
 	undo_file(q->name->file)->bytes = q->verdict.bytes;
 	undo_file(q->name->file)->version = q->index;

@@ -131,10 +131,8 @@ static void list_off_dirs(struct undo *u)
 			text_list_add(&u->off_dirs, "%.*s", (int)dir->path.len, dir->path.p);
 }
 
-static int ignore_change(const struct past_change *c, void *ctx)
+static int ignore_change(const struct past_change *, void *)
 {
-	(void)c;
-	(void)ctx;
 	return 0;
 }
 

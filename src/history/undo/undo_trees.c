@@ -231,11 +231,10 @@ void undo_list_dirs(struct undo *u, struct tree_name *name, undo_dir_test *test,
 	}
 }
 
-static bool has_entries_to_compare(const struct undo *u, const struct tree_name *dir)
+static bool has_entries_to_compare(const struct undo *, const struct tree_name *dir)
 {
 	const struct tree_file *f = dir->file;
 
-	(void)u;
 	return undo_file(f)->point == PAST_NOW || f->counterpart == NULL ||
 	       f->counterpart->names->is_listed;
 }

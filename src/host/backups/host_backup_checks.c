@@ -129,9 +129,8 @@ int host_backups_rehearse(const struct host *h, const struct backup_choices *c, 
 	return rc;
 }
 
-static int try_keys(const struct host *h, const void *recipients, struct rfs_err *err)
+static int try_keys(const struct host *, const void *recipients, struct rfs_err *err)
 {
-	(void)h;
 	return age_rehearse(recipients, err);
 }
 

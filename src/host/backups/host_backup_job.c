@@ -143,7 +143,7 @@ static int write_backup(struct job *j, struct cluster *client, struct backup_nam
 	name->without_majority = from.without_majority;
 	name->is_encrypted = j->plan.recipients.len > 0;
 	backup_name_format(name, j->maker, j->report.tried_s);
-	_Static_assert(sizeof(path) >= sizeof(j->plan.dir) + sizeof(name->text), "the path fits");
+	static_assert(sizeof(path) >= sizeof(j->plan.dir) + sizeof(name->text), "the path fits");
 	(void)snprintf(path, sizeof(path), "%s/%s", j->plan.dir, name->text);
 	to.path = path;
 	if (backup_source_copy(&from, client, &to, err) != 0)

@@ -64,7 +64,7 @@ static bool is_backup_due(const struct host *h)
 	return last_s > now_s + PAUSE_S || find_next_night(h, (time_t)last_s) <= (time_t)now_s;
 }
 
-static _Noreturn void execute_job(const struct host *h)
+[[noreturn]] static void execute_job(const struct host *h)
 {
 	char path[PROCESS_PATH_MAX];
 	char *argv[] = {path,        "backups", "now", "--data-dir", (char *)h->data_dir,

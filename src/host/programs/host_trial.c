@@ -79,7 +79,7 @@ static bool become_user(const char *name)
 	        setuid(user->pw_uid) == 0);
 }
 
-static _Noreturn void execute_trial(const struct trial *t, char *const argv[], int output)
+[[noreturn]] static void execute_trial(const struct trial *t, char *const argv[], int output)
 {
 	(void)signal(SIGALRM, SIG_DFL);
 	(void)alarm(TRIAL_S);

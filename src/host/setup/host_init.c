@@ -20,12 +20,11 @@ static int choose_cluster_id(const char *dir, struct rfs_err *err)
 	return rc;
 }
 
-static int create_authority(struct host *h, void *ctx, struct rfs_err *err)
+static int create_authority(struct host *h, void *, struct rfs_err *err)
 {
 	struct roster_host first = {.node_id = h->id != 0 ? h->id : 1};
 	char dir[PATH_MAX];
 
-	(void)ctx;
 	h->id = first.node_id;
 	memcpy(first.name, h->name, sizeof(first.name));
 	if (snprintf(first.address, sizeof(first.address), "%s", h->address) >=

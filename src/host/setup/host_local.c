@@ -19,11 +19,10 @@
 
 /* ---- the clock, and connections ---- */
 
-static struct cluster *get_clock(const struct host *h)
+static struct cluster *get_clock(const struct host *)
 {
 	static struct connection *closed;
 
-	(void)h;
 	if (closed == NULL)
 		closed = connection_new(0, NULL);
 	return &closed->cluster;

@@ -24,12 +24,11 @@
 /* The probes run in a child process. After a crash of raftfs, calls wait for the next raftfs, and
  * with --foreground this very process has to start it. */
 
-static int stat_virtual_dir(const void *mount, void *unused)
+static int stat_virtual_dir(const void *mount, void *)
 {
 	char path[PATH_MAX];
 	struct stat st;
 
-	(void)unused;
 	(void)snprintf(path, sizeof(path), "%s/.raft", (const char *)mount);
 	if (stat(path, &st) == 0)
 		return 0;
@@ -84,12 +83,11 @@ bool host_mount_is_fresh(const char *path)
 	       (strstr(text, "\nstale: ") == NULL || strstr(text, "\nreads: local\n") != NULL);
 }
 
-static int begin_listing(const void *mount, void *unused)
+static int begin_listing(const void *mount, void *)
 {
 	DIR *dir = opendir(mount);
 	int rc;
 
-	(void)unused;
 	if (dir == NULL)
 		return -errno;
 	errno = 0;

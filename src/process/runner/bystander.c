@@ -12,7 +12,7 @@
 
 #define START_MS_MAX 1000
 
-static _Noreturn void execute_shell(int fd)
+[[noreturn]] static void execute_shell(int fd)
 {
 	sigset_t none;
 

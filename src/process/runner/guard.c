@@ -50,7 +50,7 @@ struct guard {
 	bool has_raftctl, sees_descendants, is_stopping;
 };
 
-static _Noreturn void report_and_exit(int channel, struct runner_result result)
+[[noreturn]] static void report_and_exit(int channel, struct runner_result result)
 {
 	const struct guard_report report = {.kind = GUARD_ENDED, .result = result};
 
@@ -58,7 +58,7 @@ static _Noreturn void report_and_exit(int channel, struct runner_result result)
 	_exit(0);
 }
 
-static _Noreturn void report_failure(int channel, int rc)
+[[noreturn]] static void report_failure(int channel, int rc)
 {
 	report_and_exit(channel, (struct runner_result){.outcome = RUNNER_FAILED, .status = -rc});
 }
@@ -82,7 +82,7 @@ static int prepare_command(const struct runner_command *c)
 	return c->prepare != NULL ? c->prepare(c->ctx) : 0;
 }
 
-static _Noreturn void execute_command(const struct runner_command *c, int channel)
+[[noreturn]] static void execute_command(const struct runner_command *c, int channel)
 {
 	int rc = prepare_command(c);
 
@@ -351,7 +351,7 @@ static void start_children(struct guard *g, int channel, const int bystander_end
 	        .kind = GUARD_STARTED, .command = g->pid, .bystander = g->bystander});
 }
 
-_Noreturn void guard_run(const struct runner_command *command, int channel,
+[[noreturn]] void guard_run(const struct runner_command *command, int channel,
                          const int bystander_ends[2])
 {
 	struct guard g = {.command = command,

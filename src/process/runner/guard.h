@@ -34,7 +34,7 @@ struct guard_report {
 /* The main function of the guard. Call it in a child of raftctl, with all signals blocked. `channel` is a
  * SOCK_SEQPACKET socket to raftctl. `bystander_ends` is the socket pair for bystander_start(); raftctl reads
  * bystander_ends[0]. */
-_Noreturn void guard_run(const struct runner_command *command, int channel,
+[[noreturn]] void guard_run(const struct runner_command *command, int channel,
                          const int bystander_ends[2]);
 
 #endif

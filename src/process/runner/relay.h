@@ -15,7 +15,6 @@
 #ifndef RFS_PROCESS_RUNNER_RELAY_H
 #define RFS_PROCESS_RUNNER_RELAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -74,13 +74,12 @@ static void accept_signal(int signum)
 	interrupts_raise();
 }
 
-static void on_signal(int signum, siginfo_t *info, void *context)
+static void on_signal(int signum, siginfo_t *info, void *)
 {
 	const bool is_key = info->si_code == SI_KERNEL && (signum == SIGINT || signum == SIGQUIT);
 	const struct relay_signal received = {signum, info->si_pid, is_key};
 	const int old_errno = errno, fd = caught.fd;
 
-	(void)context;
 	accept_signal(signum);
 	if (fd != 0)
 		(void)send(fd, &received, sizeof(received), MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -267,9 +266,8 @@ void runner_turn(struct connection *c, uint64_t ms)
 
 /* ---- starting and finishing a command ---- */
 
-static void runner_on_check(uv_check_t *check)
+static void runner_on_check(uv_check_t *)
 {
-	(void)check;
 	exchange_messages();
 }
 

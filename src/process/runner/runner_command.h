@@ -2,7 +2,6 @@
 #ifndef RFS_PROCESS_RUNNER_RUNNER_COMMAND_H
 #define RFS_PROCESS_RUNNER_RUNNER_COMMAND_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum runner_mode {

@@ -125,9 +125,8 @@ static int import_config(struct ctl *ctl)
 	return status;
 }
 
-static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
+static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id)
 {
-	(void)option;
 	if (mistake != CTL_UNKNOWN_SUBCOMMAND)
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_USAGE,

@@ -418,10 +418,8 @@ static int revoke_token(struct ctl *ctl)
 	return status;
 }
 
-static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
+static int print_mistake(const struct ctl *ctl, enum ctl_mistake, enum option_id)
 {
-	(void)mistake;
-	(void)option;
 	return ctl_usage_error(ctl, "the subcommand must be create, list or revoke ID", NULL);
 }
 

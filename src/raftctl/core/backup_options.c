@@ -3,7 +3,7 @@
 
 #include "confirm.h"
 
-_Static_assert(AGE_VALUES_MAX >= CTL_GIVEN_MAX, "each --encrypt-to fits");
+static_assert(AGE_VALUES_MAX >= CTL_GIVEN_MAX, "each --encrypt-to fits");
 
 static bool ask_for_cluster(void *ctl, size_t number, bool is_last)
 {

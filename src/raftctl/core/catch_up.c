@@ -15,12 +15,11 @@
 static uint64_t next_ms;
 static bool has_line; /* it shows a progress line now */
 
-void ctl_show_catch_up(void *ctl, raft_id id, const struct catch_up *progress)
+void ctl_show_catch_up(void *, raft_id id, const struct catch_up *progress)
 {
 	const uint64_t now_ms = clock_mono_ms();
 	char text[CATCH_UP_TEXT_BYTES];
 
-	(void)ctl;
 	if (progress == NULL) {
 		if (has_line)
 			(void)fputs("\x1b[K", stderr);

@@ -5,7 +5,6 @@
 #ifndef RFS_RAFTCTL_CORE_COMMAND_H
 #define RFS_RAFTCTL_CORE_COMMAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "subcommand.h"
 

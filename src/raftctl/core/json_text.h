@@ -3,7 +3,6 @@
 #define RFS_RAFTCTL_CORE_JSON_TEXT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Create a JSON string for people to read. Text that is not valid UTF-8 is escaped as by text_put_printable(). */
 json_t *ctl_json_message(const void *text, size_t n);

@@ -1,5 +1,6 @@
 #include "layout_text.h"
 
+#include <limits.h>
 #include <locale.h>
 #include <string.h>
 #include <sys/param.h>
@@ -16,45 +17,27 @@ struct piece {
 	size_t len, width;
 };
 
-/* Names are printed as UTF-8 in every locale, so they are measured as UTF-8 too. If the system lacks such a locale,
- * overestimate: all wide characters come after U+10FF. */
-static size_t measure_character(wchar_t c)
-{
-	static locale_t utf8;
-	static bool is_loaded;
-	locale_t previous;
-	int width = -1;
-
-	if (!is_loaded)
-		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-	is_loaded = true;
-	if (utf8 != (locale_t)0) {
-		previous = uselocale(utf8);
-		width = wcwidth(c);
-		(void)uselocale(previous);
-	}
-	if (width >= 0)
-		return (size_t)width;
-	return c > 0x10ff ? 2 : 1;
-}
-
-/* Returns the character or the colour sequence at `at`, which must not be the end of the text. */
+/* Returns the character or the colour sequence at `at`, which must not be the end of the text. Names are printed as UTF-8
+ * in every locale, so they are measured as UTF-8 too. */
 static struct piece read_character(const char *at)
 {
-	const uint8_t *bytes = (const uint8_t *)at;
-	uint32_t code = 0;
-	size_t len = 1;
+	static locale_t utf8;
+	locale_t previous;
+	size_t len;
+	wchar_t c;
+	int width;
 
 	if (text_has_prefix(at, "\033[")) {
 		len = 2 + strspn(at + 2, "0123456789;");
 		return (struct piece){len + (at[len] == 'm'), 0};
 	}
-	if (bytes[0] < 0xc0)
-		return (struct piece){1, 1};
-	for (; len < 4 && (bytes[len] & 0xc0) == 0x80; len++)
-		code = code << 6 | (bytes[len] & 0x3fu);
-	code |= (bytes[0] & (0x7fu >> len)) << 6 * (len - 1);
-	return (struct piece){len, measure_character((wchar_t)code)};
+	if (utf8 == (locale_t)0)
+		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+	previous = uselocale(utf8);
+	len = mbrtowc(&c, at, strnlen(at, MB_LEN_MAX), &(mbstate_t){});
+	width = len <= MB_LEN_MAX ? wcwidth(c) : -1;
+	(void)uselocale(previous);
+	return (struct piece){len <= MB_LEN_MAX ? len : 1, width >= 0 ? (size_t)width : 1};
 }
 
 size_t layout_measure(const char *text, size_t len)

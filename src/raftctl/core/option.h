@@ -11,7 +11,6 @@
 #ifndef RFS_RAFTCTL_CORE_OPTION_H
 #define RFS_RAFTCTL_CORE_OPTION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "operand.h"
 

@@ -2,10 +2,10 @@
 #include "output.h"
 
 #include <errno.h>
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../base/base64.h"
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../status/facts.h"
@@ -33,17 +33,6 @@ void ctl_put_table(struct buf *out, const char *cells)
 	}
 }
 
-void ctl_put_base64(struct buf *b, const void *p, size_t n)
-{
-	const size_t most = 3u << 20; /* EVP_EncodeBlock() needs a length that fits into an int */
-
-	for (const uint8_t *at = p, *end = at + n; at < end; at += most) {
-		size_t left = (size_t)(end - at), take = left < most ? left : most;
-
-		b->len += (size_t)EVP_EncodeBlock(buf_reserve(b, take * 4 / 3 + 5), at, (int)take);
-	}
-}
-
 void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n)
 {
 	struct buf text = {0};
@@ -54,7 +43,7 @@ void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t 
 		return;
 	}
 	key = mem_printf("%s_base64", name);
-	ctl_put_base64(&text, p, n);
+	base64_put(&text, p, n);
 	rfs_check(json_object_set_new(object, key, json_stringn((char *)text.data, text.len)) == 0);
 	free(key);
 	buf_free(&text);

@@ -25,7 +25,6 @@ struct fact_output ctl_fact_output(json_t *object);
 /* Describe the state of the file history as JSON, for `raftctl status` and `raftctl history`. */
 json_t *ctl_history_json(const struct past_status *st);
 
-void ctl_put_base64(struct buf *b, const void *p, size_t n);
 /* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */
 void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n);
 /* Create a JSON object whose first member is `path` under the key `name`, followed by the members of `rest`. A path

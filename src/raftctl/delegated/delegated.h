@@ -2,8 +2,6 @@
 #ifndef RFS_RAFTCTL_DELEGATED_DELEGATED_H
 #define RFS_RAFTCTL_DELEGATED_DELEGATED_H
 
-#include <stdbool.h>
-
 /* Whether this raftfs process was executed by raftctl to run a delegated command. */
 bool delegated_is_asked(int argc, char **argv);
 /* Run the raftctl command in `argv`, and return its exit code. Call this if delegated_is_asked() is true. */

@@ -316,7 +316,7 @@ static int confirm_choice(struct restoring *r)
 	struct menu *m = (struct menu *)r;
 	const bool has_plan = r->u.trees.n_steps > 0, agrees = ask_for_choice(m, has_plan);
 
-	_Static_assert(offsetof(struct menu, r) == 0, "a menu begins with its undo");
+	static_assert(offsetof(struct menu, r) == 0, "a menu begins with its undo");
 	if (m->has_new_choice)
 		return CTL_NO;
 	screen_end();

@@ -2,9 +2,8 @@
 #include "../../host/setup/host_setup.h"
 #include "on_host.h"
 
-static int init_empty_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
+static int init_empty_host(struct ctl *, struct host *h, struct rfs_err *err)
 {
-	(void)ctl;
 	return host_init(h, err, NULL, NULL);
 }
 

@@ -3,9 +3,8 @@
 #include "../../host/programs/host_command.h"
 #include "on_host.h"
 
-static int rebuild_node(struct ctl *ctl, struct host *h, struct rfs_err *err)
+static int rebuild_node(struct ctl *, struct host *h, struct rfs_err *err)
 {
-	(void)ctl;
 	return host_open_ready(h, err) != 0 ? err->code : host_rebuild(h, err);
 }
 

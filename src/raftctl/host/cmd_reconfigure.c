@@ -2,9 +2,8 @@
 #include "../../host/setup/host_changes.h"
 #include "on_host.h"
 
-static int reconfigure_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
+static int reconfigure_host(struct ctl *, struct host *h, struct rfs_err *err)
 {
-	(void)ctl;
 	return host_reconfigure(h, err);
 }
 

@@ -19,11 +19,10 @@
 
 /* ---- the end of init and join ---- */
 
-static int find_broken_links(const struct survey *s, raft_id id, struct rfs_err *err)
+static int find_broken_links(const struct survey *s, raft_id, struct rfs_err *err)
 {
 	const struct tolerance t = tolerance_of_survey(s);
 
-	(void)id;
 	return t.is_healthy || t.working < t.voters ? 0
 	                                            : rfs_err_set(err, -EAGAIN, "a link is broken");
 }

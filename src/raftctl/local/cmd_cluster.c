@@ -135,11 +135,10 @@ static int run_action(struct ctl *ctl)
 	return actions[sub->variant](&c);
 }
 
-static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
+static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id)
 {
 	const char *const *words = ctl->args.operands;
 
-	(void)option;
 	if (mistake == CTL_WRONG_COUNT)
 		return ctl_error(ctl, CTL_USAGE, "cluster %s: unexpected argument '%s'", words[0],
 		                 words[1]);

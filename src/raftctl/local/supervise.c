@@ -37,7 +37,7 @@ struct local_nodes {
 	uint64_t kill_ms; /* when to kill nodes that have not stopped; 0: not stopping them */
 };
 
-_Static_assert(CONFIG_NODES_MAX <= SUPERVISOR_CHILDREN_MAX, "each node is a child");
+static_assert(CONFIG_NODES_MAX <= SUPERVISOR_CHILDREN_MAX, "each node is a child");
 
 static const struct restart_rule backoff = {
         .pause_min_ms = 250, .pause_max_ms = 10000, .steady_ms = 10000};

@@ -87,7 +87,7 @@ static unsigned char insert_or_print(EditLine *el, const struct completion *all)
 	return CC_REFRESH;
 }
 
-static unsigned char on_tab(EditLine *el, int ch)
+static unsigned char on_tab(EditLine *el, int)
 {
 	const LineInfo *line = el_line(el);
 	struct completion all = {0};
@@ -96,7 +96,6 @@ static unsigned char on_tab(EditLine *el, int ch)
 	char *text;
 	unsigned char result = CC_REFRESH_BEEP;
 
-	(void)ch;
 	(void)el_get(el, EL_CLIENTDATA, &e);
 	/* Append "": if the line ends with a blank, this adds an empty word, to be completed. */
 	text = mem_printf("%.*s\"\"", (int)(line->cursor - line->buffer), line->buffer);

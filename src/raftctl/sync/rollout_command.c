@@ -139,7 +139,7 @@ static int forget_hosts(struct ctl *ctl, const struct terminal *t, struct sync_s
 	struct failure f = {0};
 	bool lifts;
 
-	_Static_assert(CTL_OPERANDS_MAX <= SYNC_FORGET_MAX,
+	static_assert(CTL_OPERANDS_MAX <= SYNC_FORGET_MAX,
 	               "all named hosts must fit into one transaction");
 	if (rollout_forget(ctl->cluster, s, ctl->args.operands + 2, ctl->args.n_operands - 2,
 	                   &ctl->dialog, &f) != 0)

@@ -2,8 +2,6 @@
 #ifndef RFS_RAFTCTL_SYNC_SETTINGS_PATH_H
 #define RFS_RAFTCTL_SYNC_SETTINGS_PATH_H
 
-#include <stdbool.h>
-
 /* Store in *out the path that `value` stands for, with ~, ~USER, $NAME and ${NAME} expanded. If `is_literal` is set, or
  * if the path exists exactly as written, use `value` without expanding it, unless it begins with ~ or $.
  * Returns false if `value` has other shell or systemd syntax, or an unknown user or variable. All of `value` is then

@@ -3,11 +3,10 @@
 #include <stdio.h>
 #include "top.h"
 
-static void on_answer(void *node, int code, const char *text)
+static void on_answer(void *node, int code, const char *)
 {
 	struct top_node *n = node;
 
-	(void)text;
 	if (code == 0)
 		n->state = TOP_NODE_ANSWERED;
 	else if (code == -EAGAIN)

@@ -10,7 +10,7 @@
 #include "../../wal/lineage_format.h"
 #include "../core/core.h"
 
-_Static_assert(LINEAGE_PEERS_MAX == RAFT_MEMBERS_MAX + 1,
+static_assert(LINEAGE_PEERS_MAX == RAFT_MEMBERS_MAX + 1,
                "the peer table needs an extra slot for a leader that is not a known member");
 
 struct lineage_file;

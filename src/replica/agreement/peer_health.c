@@ -29,7 +29,7 @@ struct peer_health {
 	bool was_paused;
 };
 
-_Static_assert(RAFT_MEMBERS_MAX <= WIRE_CONTACTS_MAX, "a report must hold all members");
+static_assert(RAFT_MEMBERS_MAX <= WIRE_CONTACTS_MAX, "a report must hold all members");
 
 struct peer_health *peer_health_new(struct core *core)
 {

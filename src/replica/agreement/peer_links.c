@@ -38,7 +38,7 @@ struct peer_link {
 	uint64_t probe_ms; /* when the next probe is due */
 	/* When to send the next probe that measures this link's speed; 0: the speed is not being measured. */
 	uint64_t speed_probe_ms;
-	uint32_t logged;    /* the link's fault (enum wire_link_fault) when log_change() last ran */
+	enum wire_link_fault logged; /* the link's fault when log_change() last ran */
 	uint64_t logged_ms; /* when `logged` last changed */
 	/* What the node at the other end (`id`) last reported about this link. */
 	struct wire_link last_word;

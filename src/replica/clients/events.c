@@ -29,7 +29,7 @@ struct event {
 	bool is_silent;
 	uint8_t bytes[]; /* its other numbers (base/sparse.h), then its path and its old path */
 };
-_Static_assert(2 * FS_PATH_BYTES_MAX < UINT16_MAX / 2, "the length of an event fits into `len`");
+static_assert(2 * FS_PATH_BYTES_MAX < UINT16_MAX / 2, "the length of an event fits into `len`");
 
 enum event_number {
 	EVENT_KIND,

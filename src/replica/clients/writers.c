@@ -17,7 +17,7 @@ struct writers_report {
 	uint64_t session, closed_index, received_ms;
 	UT_hash_handle hh;
 	size_t n_files;
-	struct open_file files[]; /* sorted by inode */
+	[[gnu::counted_by(n_files)]] struct open_file files[]; /* sorted by inode */
 };
 
 struct writers {

@@ -23,7 +23,7 @@
 struct chunk {
 	struct chunk *next;
 	size_t len;
-	uint8_t bytes[];
+	[[gnu::counted_by(len)]] uint8_t bytes[];
 };
 
 /* The snapshot that is being received. */

@@ -107,11 +107,10 @@ static bool is_readable(const struct lingering *l, uint64_t ino)
 	return store_level_of_inode(core_store(l->core), l->view, ino) >= ACCESS_READ;
 }
 
-static void add_to_answer(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes)
+static void add_to_answer(void *ctx, uint64_t ino, uint64_t, uint64_t bytes)
 {
 	struct lingering *l = ctx;
 
-	(void)index;
 	if (!is_readable(l, ino))
 		return;
 	buf_put_u64(&l->out, ino);

@@ -6,7 +6,6 @@
 #ifndef RFS_REPLICA_HOLDINGS_H
 #define RFS_REPLICA_HOLDINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../../base/hash.h"
 

@@ -395,12 +395,11 @@ struct roll_call {
 	bool is_complete;
 };
 
-static void check_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+static void check_session(void *ctx, uint64_t id, uint64_t)
 {
 	struct roll_call *call = ctx;
 	const struct leases *ls = call->leases;
 
-	(void)timeout_ms;
 	call->is_complete = call->is_complete &&
 	                    (!is_silent(ls, id) ||
 	                     standby_mounts_lack_lease(&ls->standby_mounts, ls->core, id, ls->hold_ms));
@@ -419,11 +418,10 @@ uint64_t leases_hold_ms(const struct leases *ls)
 	return ls->hold_ms;
 }
 
-static void doubt_silent_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+static void doubt_silent_session(void *ctx, uint64_t id, uint64_t)
 {
 	struct leases *ls = ctx;
 
-	(void)timeout_ms;
 	if (is_silent(ls, id))
 		keepers_doubt(ls->keepers, id, 0, 0);
 }

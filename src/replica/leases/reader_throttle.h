@@ -10,7 +10,6 @@
 #ifndef RFS_REPLICA_READER_THROTTLE_H
 #define RFS_REPLICA_READER_THROTTLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct reader_throttle {

@@ -112,11 +112,10 @@ struct session_count {
 	unsigned n;
 };
 
-static void count_own_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+static void count_own_session(void *ctx, uint64_t id, uint64_t)
 {
 	struct session_count *count = ctx;
 
-	(void)timeout_ms;
 	count->n += readers_owns_session(count->readers, count->client, id);
 }
 

@@ -7,7 +7,6 @@
 #ifndef RFS_REPLICA_UNSEEN_GRANTS_H
 #define RFS_REPLICA_UNSEEN_GRANTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,8 +14,8 @@
 #define CONTACTS_MAX       RAFT_MEMBERS_MAX
 #define ADDRESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:[]%"
 
-_Static_assert(WIRE_MEMBERS_MAX >= RAFT_MEMBERS_MAX, "all members must fit into a message");
-_Static_assert(REPLICA_PRESUMED_MAX >= RAFT_MEMBERS_MAX + ROUTES_MAX, "all known nodes must fit");
+static_assert(WIRE_MEMBERS_MAX >= RAFT_MEMBERS_MAX, "all members must fit into a message");
+static_assert(REPLICA_PRESUMED_MAX >= RAFT_MEMBERS_MAX + ROUTES_MAX, "all known nodes must fit");
 
 typedef char address_text[RAFT_ADDRESS_MAX + 1];
 

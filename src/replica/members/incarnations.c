@@ -12,7 +12,7 @@
 /* Recorded for a voter that two nodes know by different incarnations. It matches neither. */
 #define DISPUTED UINT64_MAX
 
-_Static_assert(PEERS_FILE_MAX == RAFT_MEMBERS_MAX, "the file lists all members");
+static_assert(PEERS_FILE_MAX == RAFT_MEMBERS_MAX, "the file lists all members");
 
 struct incarnations {
 	struct core *core;

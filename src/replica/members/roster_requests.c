@@ -131,7 +131,7 @@ void roster_requests_enroll(struct roster_requests *rr, const struct replica_enr
 
 /* ---- administration ---- */
 
-_Static_assert(WIRE_TEXT_MAX == ROSTER_GROUPS_BYTES, "a token must hold the groups of a request");
+static_assert(WIRE_TEXT_MAX == ROSTER_GROUPS_BYTES, "a token must hold the groups of a request");
 
 static int add_token(const struct roster_requests *rr, struct roster *next,
                      const struct wire_admin *ask, struct rfs_err *err)

@@ -15,7 +15,7 @@
 #define RENEWAL_MS  1000u
 #define REPORTS_MAX 256u /* more are dropped; a service reports again when it next connects */
 
-_Static_assert(WIRE_PEM_MAX == ROSTER_PEM_BYTES,
+static_assert(WIRE_PEM_MAX == ROSTER_PEM_BYTES,
                "the authority's private key must fit into a message");
 
 /* A service has told the leader which certificate it has. */

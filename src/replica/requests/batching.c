@@ -1,8 +1,6 @@
 /* Lets the changes of many busy clients share one disk sync. */
 #include "batching.h"
 
-#include <stdbool.h>
-
 #define EXPECTED_MIN 8u /* with fewer changes in progress, the leader never waits for more */
 /* A batch of this size is proposed at once. Larger batches would leave processors and disks idle. */
 #define FULL_CHANGES 64u

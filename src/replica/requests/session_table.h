@@ -4,7 +4,6 @@
 #ifndef RFS_REPLICA_SESSION_TABLE_H
 #define RFS_REPLICA_SESSION_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,7 @@
 #define PROPOSE_MS 100u
 #define SILENT_MS  1000u
 
-_Static_assert(SPLIT_MEMBERS_MAX >= RAFT_MEMBERS_MAX && SPLIT_ADDRESS_BYTES > RAFT_ADDRESS_MAX,
+static_assert(SPLIT_MEMBERS_MAX >= RAFT_MEMBERS_MAX && SPLIT_ADDRESS_BYTES > RAFT_ADDRESS_MAX,
                "all members and their addresses must fit into a report");
 
 struct ledger {

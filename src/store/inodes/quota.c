@@ -95,9 +95,8 @@ uint64_t store_quota_inodes_max(const struct store *s)
 	return s->quotas->at[0].inodes_max;
 }
 
-const char *store_quota_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_quota_load(struct store *s, const struct store_walk *w, void *)
 {
-	(void)ctx;
 	if (w->key.first > STORE_QUOTAS_MAX)
 		return "number out of range";
 	s->quotas->id_max = MAX(s->quotas->id_max, (uint32_t)w->key.first);

@@ -63,9 +63,8 @@ void store_zones_free(struct store *s)
 	buf_free(&s->zones->bytes);
 }
 
-const char *store_zones_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_zones_load(struct store *s, const struct store_walk *w, void *)
 {
-	(void)ctx;
 	return store_parts_load(&s->zones->bytes, w)
 	               ? NULL
 	               : "a part of the table of access rules is missing or has the wrong length";

@@ -88,7 +88,7 @@ struct dir_search {
 	uint64_t names; /* read from its trie */
 };
 
-static int add_entry(struct store *s, const struct record_dentry *d, void *dir_search)
+static int add_entry(struct store *, const struct record_dentry *d, void *dir_search)
 {
 	const struct dir_search *ds = dir_search;
 	const struct store_found *dir = &ds->dir;
@@ -100,7 +100,6 @@ static int add_entry(struct store *s, const struct record_dentry *d, void *dir_s
 	                              .spelling = d->spelling};
 	const struct fs_str path = {text, prefix_len + d->name.len};
 
-	(void)s;
 	memcpy(text, store_found_path(q, dir).p, prefix_len);
 	memcpy(text + prefix_len, d->name.p, d->name.len);
 	text[path.len] = '/';

@@ -147,12 +147,11 @@ uint64_t store_lingering(const struct store *s)
 	return s->lingering->n;
 }
 
-const char *store_linger_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_linger_load(struct store *s, const struct store_walk *w, void *)
 {
 	struct store_lingering l = {.index = w->key.first, .ordinal = w->key.second};
 	const char *bad = record_get_numbers(w->value, &l.r, sizeof(l.r));
 
-	(void)ctx;
 	if (bad == NULL)
 		enqueue_lingering(s, &l);
 	return bad;

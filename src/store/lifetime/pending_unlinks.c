@@ -27,7 +27,7 @@ struct store_unlink_part {
 	uint64_t index, part;
 	struct store_unlink_part *prev, *next;
 	size_t n;
-	uint64_t inos[];
+	[[gnu::counted_by(n)]] uint64_t inos[];
 };
 
 static struct store_unlink_part *add_part(struct store *s, uint64_t index, uint64_t part, size_t n)
@@ -133,13 +133,12 @@ void store_pending_unlinks_finish_some(struct store *s)
 
 /* ---- loading the records when the store opens ---- */
 
-const char *store_pending_unlinks_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_pending_unlinks_load(struct store *s, const struct store_walk *w, void *)
 {
 	const size_t n = w->value.len / sizeof(uint64_t);
 	struct store_unlink_part *d;
 	const char *bad;
 
-	(void)ctx;
 	if (n == 0 || n > RECORD_PENDING_UNLINKS_MAX)
 		return "wrong length";
 	d = add_part(s, w->key.first, w->key.second, n);

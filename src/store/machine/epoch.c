@@ -75,14 +75,13 @@ struct ending {
 
 /* End a client's session from before the restore. The files that it owns stay for one more session timeout, so that the
  * client can register again. */
-static void end_old_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+static void end_old_session(void *ctx, uint64_t id, uint64_t)
 {
 	const struct ending *e = ctx;
 	const struct fs_op op = {FS_OP_SESSION_EXPIRE, FS_F_OWNED, .session = id};
 	const struct store_cmd cmd = {.time_ns = e->date_ns, .op = &op};
 	struct fs_result ignored;
 
-	(void)timeout_ms;
 	/* The result of store_apply() can be ignored, because an error stays in s->fail. */
 	if (store_session_has_client(e->s, id))
 		(void)store_apply(e->s, next_pos(e->s), &cmd, &ignored, NULL);

@@ -35,12 +35,11 @@ void store_get_membership(const struct store *s, struct raft_pos *pos, const voi
 	*len = s->membership.conf.len;
 }
 
-const char *store_membership_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_membership_load(struct store *s, const struct store_walk *w, void *)
 {
 	struct record_membership m;
 	const char *bad = record_get_membership(w->value, &m);
 
-	(void)ctx;
 	if (bad != NULL)
 		return bad;
 	s->membership.pos = m.pos;

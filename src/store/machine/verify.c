@@ -466,17 +466,15 @@ static const char *check_access_record(struct verify *v, const struct store_walk
 }
 
 /* store_open() has checked the value. */
-static const char *check_author_record(struct verify *v, const struct store_walk *w)
+static const char *check_author_record(struct verify *, const struct store_walk *w)
 {
-	(void)v;
 	return w->key.second == 0 ? NULL : "number out of range";
 }
 
-static const char *check_settings_record(struct verify *v, const struct store_walk *w)
+static const char *check_settings_record(struct verify *, const struct store_walk *w)
 {
 	const uint64_t setting = w->key.first;
 
-	(void)v;
 	if (setting > SETTING_DESTROYED ||
 	    (setting != SETTING_OWN_COMPACTED && setting != SETTING_DESTROYED && w->key.second != 0))
 		return "number out of range";
@@ -611,9 +609,8 @@ static const char *check_file(const struct seen *n)
 	return NULL;
 }
 
-static const char *check_inode(struct verify *v, struct seen *n)
+static const char *check_inode(struct verify *, struct seen *n)
 {
-	(void)v;
 	if (n->tail_of != 0 && n->tail_of != n->content_of)
 		return "the record of chunks to be deleted contains the number of another file";
 	if (n->chunk_end > 0 && n->content_of == 0 && !n->freeing)

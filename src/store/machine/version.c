@@ -42,11 +42,10 @@ uint32_t store_version(const struct store *s)
 	return (uint32_t)s->version;
 }
 
-const char *store_version_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_version_load(struct store *s, const struct store_walk *w, void *)
 {
 	const char *bad = record_get_numbers(w->value, &s->version, sizeof(s->version));
 
-	(void)ctx;
 	if (bad == NULL)
 		check_supported(s, s->version);
 	return bad;

@@ -15,7 +15,7 @@
 #define PATH_RECORDS_MIN   1024u  /* but other processes evict them between two log entries */
 #define READ_AHEAD_MIN     16u    /* records */
 #define READ_AHEAD_PER_GET 4u     /* reading this many records in sequence is faster than one get */
-_Static_assert(STORE_PREFETCH_MAX <= RECORD_GROUP_MAX, "the table finds a whole group at once");
+static_assert(STORE_PREFETCH_MAX <= RECORD_GROUP_MAX, "the table finds a whole group at once");
 
 /* The remaining part of one operation's path. */
 struct path_rest {

@@ -303,11 +303,10 @@ void store_past_note_value(struct store *s, uint64_t bytes)
 
 /* ---- loading the records when the store opens ---- */
 
-const char *store_settings_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_settings_load(struct store *s, const struct store_walk *w, void *)
 {
 	const char *bad;
 
-	(void)ctx;
 	if (w->key.first == SETTING_FOUNDED)
 		return record_get_numbers(w->value, &s->founded_ns, sizeof(s->founded_ns));
 	if (w->key.first != SETTING_HISTORY)
@@ -320,21 +319,19 @@ const char *store_settings_load(struct store *s, const struct store_walk *w, voi
 	return bad;
 }
 
-const char *store_past_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_past_load(struct store *s, const struct store_walk *w, void *)
 {
 	const char *bad = record_get_past(w->value, &s->past);
 
-	(void)ctx;
 	s->past_committed = s->past;
 	return bad;
 }
 
-const char *store_point_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_point_load(struct store *s, const struct store_walk *w, void *)
 {
 	struct record_point p;
 	const char *bad = record_get_point(w->value, w->key.first, &p);
 
-	(void)ctx;
 	if (bad != NULL)
 		return bad;
 	if (p.stamp.index > s->m.applied.index ||
@@ -348,9 +345,8 @@ const char *store_point_load(struct store *s, const struct store_walk *w, void *
 	return NULL;
 }
 
-const char *store_point_name_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_point_name_load(struct store *s, const struct store_walk *w, void *)
 {
-	(void)ctx;
 	if (w->key.first >= PAST_NAMES_MAX)
 		return "snapshot number out of range";
 	return record_get_point_name(w->value, &s->points->names[w->key.first]);

@@ -3,7 +3,6 @@
 #ifndef RFS_STORE_PAST_TAG_SET_H
 #define RFS_STORE_PAST_TAG_SET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tag_set {

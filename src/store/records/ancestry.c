@@ -129,9 +129,8 @@ const char *record_get_ancestors(struct engine_bytes v, uint64_t part, struct an
 	return NULL;
 }
 
-static const char *load_ancestors(struct store *s, const struct store_walk *w, void *ancestry)
+static const char *load_ancestors(struct store *, const struct store_walk *w, void *ancestry)
 {
-	(void)s;
 	return record_get_ancestors(w->value, w->key.second, ancestry);
 }
 

@@ -15,7 +15,7 @@ struct store_author {
 	UT_hash_handle hh;
 	uint32_t len;
 	/* The stored record: the id of the author's certificate, followed by the name. */
-	uint8_t record[];
+	[[gnu::counted_by(len)]] uint8_t record[];
 };
 
 static const struct store_author *add_author(struct store *s, const uint8_t *record, size_t len)
@@ -108,9 +108,8 @@ struct past_stamp store_stamp_export(const struct store *s, const struct record_
 	                           .user = store_author_name(s, stamp->source.user)};
 }
 
-const char *store_author_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_author_load(struct store *s, const struct store_walk *w, void *)
 {
-	(void)ctx;
 	if (w->key.first != s->authors->n + 1 || w->value.len <= ID_BYTES ||
 	    w->value.len > ID_BYTES + ACCESS_NAME_BYTES_MAX)
 		return "the name of an author is missing or has the wrong length";

@@ -7,7 +7,6 @@
 #ifndef RFS_STORE_RECORD_H
 #define RFS_STORE_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../../base/buf.h"

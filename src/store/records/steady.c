@@ -39,12 +39,11 @@ uint64_t store_steady_ns(const struct store *s)
 	return s->steady->now_ns;
 }
 
-const char *store_steady_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_steady_load(struct store *s, const struct store_walk *w, void *)
 {
 	const char *bad =
 	        record_get_numbers(w->value, &s->steady->stored_ns, sizeof(s->steady->stored_ns));
 
-	(void)ctx;
 	s->steady->now_ns = s->steady->stored_ns;
 	return bad == NULL && s->steady->stored_ns > INT64_MAX ? "the time is out of range" : bad;
 }

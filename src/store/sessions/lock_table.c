@@ -159,12 +159,11 @@ uint64_t store_locks_count(const struct store *s)
 
 /* Load a lock when the store is opened. Waiting requests are read in the order of their ids, in
  * which they arrived, so they wait in the same order as before. */
-const char *store_lock_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_lock_load(struct store *s, const struct store_walk *w, void *)
 {
 	struct record_lock r;
 	const char *bad = record_get_lock(w->value, w->key.second, &r);
 
-	(void)ctx;
 	if (bad != NULL)
 		return bad;
 	if (!store_session_exists(s, r.session))

@@ -464,23 +464,21 @@ void store_leases_list(const struct store *s, struct buf *out)
 
 /* ---- at open ---- */
 
-const char *store_session_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_session_load(struct store *s, const struct store_walk *w, void *)
 {
 	struct record_session r;
 	const char *bad = record_get_session(w->value, &r);
 
-	(void)ctx;
 	add_session(s, w->key.first, &r);
 	return bad;
 }
 
-const char *store_reply_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_reply_load(struct store *s, const struct store_walk *w, void *)
 {
 	struct store_session *ses = find_any_session(s, w->key.first);
 	struct record_reply r;
 	const char *bad = record_get_reply(w->value, &r);
 
-	(void)ctx;
 	if (bad != NULL)
 		return bad;
 	if (ses == NULL)

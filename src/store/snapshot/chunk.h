@@ -11,7 +11,7 @@
 #define CHUNK_HEAD_BYTES  24u /* bytes of a snapshot chunk before its body */
 #define CHUNK_FRAME_BYTES 28u /* size of a snapshot chunk without its body */
 
-enum chunk_kind {
+enum chunk_kind : uint32_t {
 	CHUNK_NONE = 0,
 	CHUNK_HEAD = 1,    /* the first chunk; its body is the main record (M) of the store */
 	CHUNK_RECORDS = 2, /* records in the order of their keys, without the main record */
@@ -20,7 +20,7 @@ enum chunk_kind {
 
 struct chunk {
 	uint64_t seq;  /* number of the chunk, from 0 */
-	uint32_t kind; /* enum chunk_kind, or an unknown value that was received */
+	enum chunk_kind kind; /* as received, so perhaps unknown */
 	uint32_t link; /* checksum of the previous snapshot chunk; 0 in the first one */
 	uint32_t crc;  /* checksum of this chunk */
 	struct engine_bytes body;

@@ -156,12 +156,11 @@ static void visit_lingering(struct nameless *nl, const struct record_key_parts *
 
 /* Add the files of a large removal whose inodes are not updated yet (a P record). Skip a file that was given a name
  * again since then. */
-static void visit_pending_unlinks(struct nameless *nl, const struct record_key_parts *key,
+static void visit_pending_unlinks(struct nameless *nl, const struct record_key_parts *,
                                   struct engine_bytes value)
 {
 	struct reader r = reader_of(value.p, value.len);
 
-	(void)key;
 	while (reader_left(&r) >= sizeof(uint64_t)) {
 		const uint64_t ino = reader_u64(&r);
 		struct engine_bytes name;
@@ -178,12 +177,11 @@ static void visit_pending_unlinks(struct nameless *nl, const struct record_key_p
 
 /* Add the inode of a name in a removed tree to nl->inodes. A directory is marked by setting its field `first` to 1, so
  * that nameless_find() visits its names too. */
-static void visit_removed_name(struct nameless *nl, const struct record_key_parts *key,
+static void visit_removed_name(struct nameless *nl, const struct record_key_parts *,
                                struct engine_bytes value)
 {
 	struct record_dentry d;
 
-	(void)key;
 	if (record_get_dentry(value, &d) == NULL && d.ino != 0)
 		add_range(&nl->inodes, d.ino, S_ISDIR((uint32_t)d.type << 12));
 }

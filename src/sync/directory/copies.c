@@ -10,7 +10,7 @@
  * rewrite the file lists of its stored versions. This space makes that possible even on a full disk. */
 #define RESERVE_BYTES_MIN (16u << 10)
 
-_Static_assert(SYNC_REPORT_BYTES_MAX + (COPIES_MAX + 1) * 64 <= PACK_ROOT_BYTES_MAX,
+static_assert(SYNC_REPORT_BYTES_MAX + (COPIES_MAX + 1) * 64 <= PACK_ROOT_BYTES_MAX,
                "the largest root record must fit into the pack");
 
 static const struct manifest no_files;

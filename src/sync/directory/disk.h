@@ -3,7 +3,6 @@
 #ifndef RFS_SYNC_DIRECTORY_DISK_H
 #define RFS_SYNC_DIRECTORY_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>

@@ -8,7 +8,7 @@
 #include "../../cluster/batch.h"
 #include "../../model/acl.h"
 
-_Static_assert(SYNC_PIECE_BYTES % DISK_BLOCK_BYTES == 0, "see blob_hash()");
+static_assert(SYNC_PIECE_BYTES % DISK_BLOCK_BYTES == 0, "see blob_hash()");
 
 static uint64_t stamp_source(const struct fs_attr *a)
 {

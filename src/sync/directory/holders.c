@@ -139,14 +139,13 @@ static bool has_mount(struct search *s, int process)
 	return has;
 }
 
-static int search_process(int at, const char *pid, const struct stat *st, void *search)
+static int search_process(int at, const char *pid, const struct stat *, void *search)
 {
 	struct search *s = search;
 	const int process = pid[0] >= '1' && pid[0] <= '9' ? disk_open_dir(at, pid) : -1;
 	char path[NAME_MAX + 16], name[32];
 	const char *use = NULL;
 
-	(void)st;
 	if (process < 0)
 		return 0;
 	(void)snprintf(path, sizeof(path), "/proc/%s/comm", pid);

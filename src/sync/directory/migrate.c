@@ -87,7 +87,7 @@ static const char *name_shown_tree(const struct state_dir *s)
 	return s->is_shared ? SHOWN_TREE : ".";
 }
 
-static int import_copy(int at, const char *name, const struct stat *st, void *view)
+static int import_copy(int at, const char *name, const struct stat *, void *view)
 {
 	struct view *v = view;
 	const uint64_t sum = text_has_prefix(name, "sum-") ? read_note(v->state, name).first : 0;
@@ -95,7 +95,6 @@ static int import_copy(int at, const char *name, const struct stat *st, void *vi
 	char *tree;
 	int rc;
 
-	(void)st;
 	if (sum == 0)
 		return 0;
 	number = strtoull(name + strlen("sum-"), NULL, 10);
@@ -189,9 +188,8 @@ static int replace_link(int tree, const char *name, const struct stat *st, void 
 	return rc == -EXDEV ? 0 : rc;
 }
 
-static int remove_old_layout(int at, const char *name, const struct stat *st, void *state)
+static int remove_old_layout(int at, const char *name, const struct stat *, void *state)
 {
-	(void)st;
 	if (text_has_prefix(name, STATE_NAME "-before-"))
 		return aside_keep_dir(state, ((const struct state_dir *)state)->dir_fd, name);
 	return is_old_link(at, name) || text_has_prefix(name, STATE_NAME "-")

@@ -14,7 +14,6 @@
 #define RFS_SYNC_DIRECTORY_STATE_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../../base/dialog.h"

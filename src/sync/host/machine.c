@@ -22,9 +22,8 @@ void machine_log(const struct machine *m, const char *fmt, ...)
 	dialog_warn(m->caller->dialog, "%s: %s", m->request.key, text);
 }
 
-static void shell_log(void *machine, bool is_error, const char *text)
+static void shell_log(void *machine, bool, const char *text)
 {
-	(void)is_error;
 	machine_log(machine, "%s", text);
 }
 

@@ -4,7 +4,6 @@
 #define RFS_SYNC_HOST_PATH_WALK_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 struct path_walk {
 	/* The directory reached so far: absolute, without links; "" is the root. */

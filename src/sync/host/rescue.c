@@ -61,7 +61,7 @@ static void close_sockets(int except)
 			(void)close(fd);
 }
 
-static _Noreturn void run_rescuer(int channel, struct view *view, const struct steps *steps)
+[[noreturn]] static void run_rescuer(int channel, struct view *view, const struct steps *steps)
 {
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "sync-rescuer");

@@ -4,8 +4,6 @@
 #ifndef RFS_SYNC_HOST_UNIT_LOCK_H
 #define RFS_SYNC_HOST_UNIT_LOCK_H
 
-#include <stdbool.h>
-
 /* Zeroed: no file is open. Each function then behaves as if no other sync existed. */
 struct unit_lock {
 	bool is_open;

@@ -27,7 +27,7 @@ struct waiting_frame {
 	uint64_t after_index;
 	uint64_t number, added_ms;
 	size_t len, sent;
-	uint8_t bytes[]; /* the whole frame, including its header */
+	[[gnu::counted_by(len)]] uint8_t bytes[]; /* the whole frame, including its header */
 };
 
 /* Initialize with zeros. */

@@ -8,7 +8,6 @@
 #ifndef RFS_WIRE_LINK_FACTS_H
 #define RFS_WIRE_LINK_FACTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A *probe* is a frame that tests the link. It asks the other end for an acknowledgement, and is padded to fill a

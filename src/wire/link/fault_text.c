@@ -21,6 +21,8 @@ void fault_text_put(const struct wire_link *report, struct buf *out)
 		buf_printf(out, "%s too slow for its load (raftfs %s about %u kbit/s)",
 		           is_present ? "is" : "was", is_present ? "gets" : "got", report->amount);
 		break;
+	case WIRE_LINK_GOOD:
+	case WIRE_LINK_FAULTS:
 	default: buf_printf(out, "%s a fault", is_present ? "has" : "had");
 	}
 	if (!is_present && report->age_s < 120)

@@ -12,7 +12,6 @@
 #ifndef RFS_WIRE_LINK_WINDOW_H
 #define RFS_WIRE_LINK_WINDOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define WINDOW_MARKS_MAX   96u

@@ -94,11 +94,10 @@ def write_script(path, text):
 def test_a_warning_stops_only_the_tests(env):
     tree = env.dir / "tree"
     copy_makefiles(tree)
-    for folder in "src/raftd", "src/raftctl", "src/metrics", "src/base", "fuse/start":
+    for folder in "src/raftd", "src/raftctl", "src/base", "fuse/start":
         (tree / folder).mkdir(parents=True)
     for name in "src/raftd/main.c", "src/raftctl/main.c", "fuse/start/main.c":
         (tree / name).write_text("int main(void) { return 0; }\n")
-    (tree / "src/metrics/page.html").write_text("page")
     (tree / "src/base/warns.c").write_text("static int unused;\n")
     for name in "deps.sh", "check-libraries.sh":
         write_script(tree / "scripts" / name, "")

@@ -232,12 +232,11 @@ int store_change_groups(struct store *s, const void *changes, size_t len, struct
 
 /* ---- reading ---- */
 
-int store_op_access_get(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_access_get(struct store *s, const struct fs_op *, struct fs_result *res)
 {
 	const struct fs_str shown = access_shown_bytes(store_access_table(s));
 	struct access_view *own;
 
-	(void)op;
 	res->value = s->origin.caller.id;
 	if (!s->origin.caller.is_limited) {
 		buf_put(&s->out, shown.p, s->zones->bytes.len > 0 ? shown.len : 0);

@@ -3,11 +3,10 @@
 
 #include <errno.h>
 
-int store_op_backup_policy_set(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_backup_policy_set(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	const struct record_key k = record_key(RECORD_SETTINGS, SETTING_BACKUP_POLICY, 0);
 
-	(void)res;
 	if (op->write.data_len == 0)
 		return -EINVAL;
 	if (op->write.data_len > FS_BACKUP_POLICY_BYTES_MAX)
@@ -16,13 +15,11 @@ int store_op_backup_policy_set(struct store *s, const struct fs_op *op, struct f
 	return store_status(s);
 }
 
-int store_op_backup_policy_get(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_backup_policy_get(struct store *s, const struct fs_op *, struct fs_result *)
 {
 	const struct record_key k = record_key(RECORD_SETTINGS, SETTING_BACKUP_POLICY, 0);
 	struct engine_bytes value;
 
-	(void)op;
-	(void)res;
 	if (store_state_get(s, &k, &value) == 1)
 		buf_put(&s->out, value.p, value.len);
 	return store_status(s);

@@ -212,9 +212,8 @@ static int reserve_lock(struct store *s, uint64_t ino, raft_index token)
 	return 0;
 }
 
-int store_op_lock_reserve(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_lock_reserve(struct store *s, const struct fs_op *op, struct fs_result *)
 {
-	(void)res;
 	if (s->session != 0)
 		return -EINVAL;
 	if ((op->flags & FS_F_LOCK_UNDO) == 0)
@@ -290,11 +289,10 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	return rc;
 }
 
-int store_op_lock_map(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_lock_map(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	const struct lock_file *f = lock_file_find(s, op->ino);
 
-	(void)res;
 	return f != NULL ? lock_map(s, f, s->session) : 0;
 }
 
@@ -332,13 +330,12 @@ static struct lock *find_request(struct lock *list, uint64_t session, uint64_t s
 	return NULL;
 }
 
-int store_op_lock_cancel(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_lock_cancel(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	struct lock_file *f = lock_file_find(s, op->ino);
 	struct lock *l;
 	int rc = -ENOENT;
 
-	(void)res;
 	if (s->session == 0)
 		return -EINVAL;
 	if (f == NULL)
@@ -516,7 +513,7 @@ static void put_requester(struct store *s, const struct record_lock *r)
 }
 
 /* With FS_F_EACH, a struct past_stamp follows each lock. The last one may exceed list.bytes_max. */
-int store_op_lock_list(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_lock_list(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	struct record_key prefix = record_prefix(RECORD_LOCK);
 	struct record_key from = record_key(RECORD_LOCK, op->ino, op->list.after + 1);
@@ -527,7 +524,6 @@ int store_op_lock_list(struct store *s, const struct fs_op *op, struct fs_result
 	const char *bad;
 	int rc = 0;
 
-	(void)res;
 	if (op->list.after == UINT64_MAX || most < FS_LOCK_BYTES)
 		return -EINVAL;
 	store_walk_open(s, &w, &prefix, &from);

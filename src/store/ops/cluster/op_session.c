@@ -111,16 +111,13 @@ enum store_suspension store_session_suspension(struct store *s, uint64_t id)
 	return store_orphans_exist(s, id) ? STORE_SUSPENDED_WITH_FILES : STORE_SUSPENDED;
 }
 
-int store_op_session_close(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_session_close(struct store *s, const struct fs_op *, struct fs_result *)
 {
-	(void)op;
-	(void)res;
 	return s->session != 0 ? end_with_files(s, s->session) : -EINVAL;
 }
 
-int store_op_session_expire(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_session_expire(struct store *s, const struct fs_op *op, struct fs_result *)
 {
-	(void)res;
 	if (s->session != 0)
 		return -EINVAL;
 	if ((op->flags & FS_F_SUSPEND) != 0)
@@ -129,11 +126,10 @@ int store_op_session_expire(struct store *s, const struct fs_op *op, struct fs_r
 	                                     : end_with_files(s, op->session);
 }
 
-int store_op_release(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_release(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	int rc = store_orphan_is_ours(s, op->ino);
 
-	(void)res;
 	if (s->session == 0)
 		return -EINVAL;
 	if (rc > 0)
@@ -180,10 +176,8 @@ static int compare_ids(const void *a, const void *b)
 	return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
 }
 
-int store_op_etcd_leases(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_etcd_leases(struct store *s, const struct fs_op *, struct fs_result *)
 {
-	(void)op;
-	(void)res;
 	store_leases_list(s, &s->out);
 	if (s->out.len > 0)
 		qsort(s->out.data, s->out.len / 8, 8, compare_ids);

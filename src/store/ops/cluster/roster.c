@@ -34,9 +34,8 @@ struct store_roster store_get_roster(const struct store *s)
 	return (struct store_roster){s->roster->bytes.data, s->roster->bytes.len, s->roster->hash};
 }
 
-const char *store_roster_load(struct store *s, const struct store_walk *w, void *ctx)
+const char *store_roster_load(struct store *s, const struct store_walk *w, void *)
 {
-	(void)ctx;
 	if (!store_parts_load(&s->roster->bytes, w))
 		return "a part of the roster is missing, or has a wrong length";
 	hash_parts(s->roster, w->key.second);

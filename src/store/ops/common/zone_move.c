@@ -62,9 +62,8 @@ static const struct access_dir *zone_top_of(const struct access_dir *dir)
 
 /* Refuse the move if the hidden table of keys (.raft/keys) has an etcd key below the directory. Such a key would not
  * move with the directory, so other access rules would then apply to it. */
-static int refuse_table_key(struct store *s, const struct record_dentry *d, void *dir)
+static int refuse_table_key(struct store *, const struct record_dentry *d, void *dir)
 {
-	(void)s;
 	return store_key_is_below(d->key, *(struct fs_str *)dir, &(struct fs_str){0}) ? -EBUSY : 0;
 }
 

@@ -112,13 +112,11 @@ int store_op_quota_set(struct store *s, const struct fs_op *op, struct fs_result
 	return store_result_attr(res, &dir);
 }
 
-int store_op_quota_list(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_quota_list(struct store *s, const struct fs_op *, struct fs_result *)
 {
 	struct store_full_path path;
 	struct store_inode top;
 
-	(void)op;
-	(void)res;
 	for (uint32_t id = 0; id <= STORE_QUOTAS_MAX && s->fail.code == 0; id++) {
 		const struct record_quota *q = &s->quotas->at[id];
 		struct fs_quota out = {q->bytes_max, q->inodes_max, q->bytes, q->inodes, {0}};

@@ -176,7 +176,7 @@ static void limit_to_quota(const struct store *s, struct fs_statfs *out)
 	out->bytes_free = min_u64(out->bytes_free, max - min_u64(max, out->bytes_used));
 }
 
-int store_op_statfs(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_statfs(struct store *s, const struct fs_op *, struct fs_result *)
 {
 	struct fs_statfs out = {.bytes_total = MEMORY_BYTES_TOTAL,
 	                        .bytes_free = MEMORY_BYTES_TOTAL,
@@ -184,8 +184,6 @@ int store_op_statfs(struct store *s, const struct fs_op *op, struct fs_result *r
 	                        .bytes_used = s->m.counts.bytes};
 	struct statvfs v;
 
-	(void)op;
-	(void)res;
 	if (s->dir != NULL) {
 		if (statvfs(s->dir, &v) != 0)
 			return -EIO;

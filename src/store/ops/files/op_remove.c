@@ -43,11 +43,10 @@ int store_op_remove(struct store *s, const struct fs_op *op, struct fs_result *r
 	return is_dir ? 0 : store_result_attr(res, &n);
 }
 
-int store_op_remove_vanishing(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_remove_vanishing(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	struct store_inode n;
 
-	(void)res;
 	if (store_inode_load(s, op->ino, -ENOENT, &n) != 0)
 		return -ENOENT;
 	if (op->kind == FS_OP_REMOVE_OWNED ? n.attr.owner == 0 || n.attr.owner != s->session

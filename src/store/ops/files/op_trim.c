@@ -12,13 +12,12 @@
 #include "../../past/points.h"
 #include "../../records/notes.h"
 
-int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	/* If the history is on, do less work in one log entry, because each file is copied to the history before it is
 	 * freed. */
 	const uint32_t slower = store_keeps_past(s) ? 4 : 1;
 
-	(void)res;
 	if (s->session != 0)
 		return -EINVAL;
 	store_linger_trim(s, op->age_ms < UINT64_MAX / 1000000 ? op->age_ms * 1000000 : UINT64_MAX,
@@ -32,11 +31,10 @@ int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *res
 	return 0;
 }
 
-int store_op_free(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_free(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	struct reader r = reader_of(op->linger.inos, op->linger.inos_len);
 
-	(void)res;
 	if (s->session != 0 || reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > FS_FREE_MAX)
 		return -EINVAL;
 	while (reader_left(&r) > 0 && s->fail.code == 0)

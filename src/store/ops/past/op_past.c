@@ -50,12 +50,11 @@ static void note_founding(struct store *s)
 	store_state_put_numbers(s, &k, &s->founded_ns, sizeof(s->founded_ns));
 }
 
-int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	const uint64_t bytes_max = op->settings.bytes_max;
 	const bool was_on = store_keeps_past(s);
 
-	(void)res;
 	if (op->settings.mode > PAST_OFF || op->settings.keep_s > PAST_KEEP_S_MAX ||
 	    (bytes_max != 0 && (bytes_max < PAST_BYTES_MIN || bytes_max > PAST_BYTES_MAX)))
 		return -EINVAL;
@@ -115,11 +114,10 @@ int store_op_past_name(struct store *s, const struct fs_op *op, struct fs_result
 	return 0;
 }
 
-int store_op_past_unname(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_past_unname(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	const size_t i = find_given_name(s, op);
 
-	(void)res;
 	if (i == PAST_NAMES_MAX)
 		return -ENOENT;
 	remove_name(s, i);
@@ -142,12 +140,11 @@ static void drop_listed(struct store *s, uint64_t index)
 	store_point_drop(s, store_point_at(s, index));
 }
 
-int store_op_past_drop(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_past_drop(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	struct reader r = reader_of(op->past.points, op->past.points_len),
 	              images = reader_of(op->past.images, op->past.images_len);
 
-	(void)res;
 	if (s->session != 0 || reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > PAST_DROPPED_MAX ||
 	    reader_left(&images) % PAST_CURSOR_BYTES != 0 ||
 	    reader_left(&images) / PAST_CURSOR_BYTES > PAST_EMPTIED_MAX)

@@ -36,13 +36,12 @@ static struct restore_verdict compare_pair(struct store *s, uint64_t point, uint
 	return v;
 }
 
-int store_op_past_compare(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_past_compare(struct store *s, const struct fs_op *op, struct fs_result *)
 {
 	const uint64_t work_end = store_past_work(s) + s->limits.read_budget;
 	struct reader r = reader_of(op->past.points, op->past.points_len);
 	uint64_t bytes = 0;
 
-	(void)res;
 	if (reader_left(&r) % 16 != 0)
 		return -EINVAL;
 	while (reader_left(&r) > 0 && store_past_work(s) < work_end && bytes < COMPARED_BYTES_MAX &&

@@ -26,7 +26,7 @@
 #include "../common/trial.h"
 #include "../common/zone_move.h"
 
-_Static_assert(RESTORE_LINKS_MAX < STORE_NEW_NAMES_MAX,
+static_assert(RESTORE_LINKS_MAX < STORE_NEW_NAMES_MAX,
                "each link that one RESTORE adds needs its own record key");
 
 struct loaded_step {
