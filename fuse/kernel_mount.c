@@ -126,7 +126,7 @@ bool kernel_mount_read_flags(int mount_id, uint64_t *flags)
 static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)
 {
 	char source[SOURCE_BYTES];
-	struct buf data = {0};
+	SCOPED(buf_free) struct buf data = {0};
 	int rc = 0;
 
 	format_source(s, source, sizeof(source));
@@ -137,7 +137,6 @@ static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)
 	if (mount(source, s->mountpoint, "fuse.raftfs", options_kernel_flags(s->options),
 	          data.data) != 0)
 		rc = rfs_err_set(err, -errno, "%s", rfs_strerror(-errno));
-	buf_free(&data);
 	return rc;
 }
 

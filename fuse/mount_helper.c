@@ -72,11 +72,10 @@ int options_parse_helper_list(struct mount_options *o, const char *list, bool is
 int options_parse_helper(struct mount_options *o, int argc, char *const argv[], bool is_root,
                          struct rfs_err *err)
 {
-	struct buf lists = {0};
+	SCOPED(buf_free) struct buf lists = {0};
 	int rc = options_parse_helper_line(o, argc, argv, &lists, err);
 
-	if (rc == 0)
-		rc = options_parse_helper_list(o, (const char *)lists.data, is_root, err);
-	buf_free(&lists);
-	return rc;
+	if (rc != 0)
+		return rc;
+	return options_parse_helper_list(o, (const char *)lists.data, is_root, err);
 }

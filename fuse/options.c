@@ -59,7 +59,7 @@ static void print_wrapped(const char *prefix, const char *text)
 /* The completion parses this layout. */
 void options_print_help(void)
 {
-	struct buf words = {0};
+	SCOPED(buf_free) struct buf words = {0};
 
 	(void)fputs(help_head, stdout);
 	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
@@ -78,7 +78,6 @@ void options_print_help(void)
 		buf_clear(&words);
 	}
 	(void)fputs(help_tail, stdout);
-	buf_free(&words);
 }
 
 enum { ARG_CLUSTER = 256, ARG_ID, ARG_LEVEL, ARG_CHECK, ARG_TAKE_OVER, ARG_HELP, ARG_VERSION };

@@ -51,13 +51,12 @@ struct probe *probe_start(uv_loop_t *loop, const char *mountpoint,
 {
 	struct probe *p;
 	int answer = -1;
-	char *status_path = mem_printf("%s/.raft/status", mountpoint);
+	SCOPED(mem_free_text) char *status_path = mem_printf("%s/.raft/status", mountpoint);
 	pid_t child = subprocess_fork_helper(&answer);
 
 	/* If the child kept /dev/fuse open, the mount would hang after a crash instead of failing. */
 	if (child == 0)
 		_exit(examine_mount(mountpoint, status_path));
-	free(status_path);
 	if (child < 0) {
 		(void)rfs_err_set(err, child, "cannot start a process that checks the mount: %s",
 		                  strerror(-child));

@@ -194,7 +194,7 @@ void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struc
                        const char *cluster)
 {
 	struct saved_mount all = *s;
-	struct buf fixed = {0};
+	SCOPED(buf_free) struct buf fixed = {0};
 
 	(void)snprintf(all.release, sizeof(all.release), "%s", RAFTFS_VERSION);
 	encode_options(&fixed, o, cluster);
@@ -204,7 +204,6 @@ void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struc
 	buf_put_u32(out, FORMAT);
 	buf_put_u32(out, 0);
 	fields_put_item(out, &mount_fields, &all);
-	buf_free(&fixed);
 }
 
 void saved_mount_finish(struct buf *out)

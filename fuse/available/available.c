@@ -289,7 +289,7 @@ static int open_saved_copy(struct available *a, const struct available_shell *sh
 	struct copy_origin origin = {.cluster = s->client_opts->cluster,
 	                             .subdir = subdir + strspn(subdir, "/")};
 	char *dir = choose_saved_dir(s, err);
-	struct buf nodes = {0};
+	SCOPED(buf_free) struct buf nodes = {0};
 	int rc;
 
 	if (dir == NULL)
@@ -304,7 +304,6 @@ static int open_saved_copy(struct available *a, const struct available_shell *sh
 	origin.nodes = (const char *)nodes.data;
 	rc = saver_open(&a->saver, shell, s->client, dir, &origin,
 	                (uint64_t)s->options->saved_max_mib << 20, s->is_inherited, err);
-	buf_free(&nodes);
 	free(dir);
 	return rc;
 }

@@ -245,7 +245,7 @@ static void shrink_buffer(struct buf *b)
 static void apply_patch(struct copy *c, struct copy_inode *n, struct copy_inode *old)
 {
 	struct reader patch = reader_of(n->patch.data, n->patch.len), entries;
-	struct buf removed = {0};
+	SCOPED(buf_free) struct buf removed = {0};
 	struct fs_dirent d;
 	uint64_t group;
 
@@ -257,7 +257,6 @@ static void apply_patch(struct copy *c, struct copy_inode *n, struct copy_inode 
 	}
 	for (entries = reader_of(removed.data, removed.len); fs_dirent_next(&entries, &d);)
 		uncount_name(c, d.attr.ino);
-	buf_free(&removed);
 }
 
 /* The content changes in place, because a copy on disk can have thousands of deltas for one file. */

@@ -93,7 +93,7 @@ void copy_listing_replace(struct copy_listing *l, uint64_t group, struct reader 
                           struct buf *removed)
 {
 	size_t at = find_page(l, group);
-	struct buf page = {0}, later = {0};
+	SCOPED(buf_free) struct buf page = {0}, later = {0};
 	struct fs_dirent d;
 
 	if (l->n_pages > 0) {
@@ -112,8 +112,6 @@ void copy_listing_replace(struct copy_listing *l, uint64_t group, struct reader 
 	free(l->by_name);
 	l->by_name = NULL;
 	l->n_names = 0;
-	buf_free(&page);
-	buf_free(&later);
 }
 
 void copy_listing_free(struct copy_listing *l)

@@ -19,6 +19,7 @@
 #include "../proc/watched.h"
 #include "../../src/base/buf.h"
 #include "../../src/base/clock.h"
+#include "../../src/base/files.h"
 
 #define READ_BYTES     65536u
 #define SCAN_SHARE     20u /* after a search for watchers, pause 20 times as long (1 s at most) */
@@ -179,15 +180,12 @@ static bool touch_open_file(const struct notifier *n, int fd, const struct notif
 /* Repeat a write to a regular file, or its close(2), unless the name now belongs to another file. */
 static bool touch_file(const struct notifier *n, const struct notify_message *change)
 {
-	int fd = openat(n->dir, n->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	bool notified;
+	SCOPED(files_close) int fd = openat(n->dir, n->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 
 	if (fd < 0)
 		return false;
 	errno = ENOENT;
-	notified = read_ino(fd) == change->ino && touch_open_file(n, fd, change);
-	(void)close(fd);
-	return notified;
+	return read_ino(fd) == change->ino && touch_open_file(n, fd, change);
 }
 
 static bool repeat_create(const struct notifier *n, const struct notify_message *change)

@@ -294,7 +294,7 @@ static void on_question_timer(uv_timer_t *t)
 	struct notify *n = t->data;
 	struct client *client = n->mount->client;
 	struct fs_op op = {.kind = FS_OP_IN_USE};
-	struct buf question = {0};
+	SCOPED(buf_free) struct buf question = {0};
 	const size_t n_files = closes_put_question(&n->closes, mount_now_ms(n->mount), &question);
 
 	op.linger.inos = question.data;
@@ -303,7 +303,6 @@ static void on_question_timer(uv_timer_t *t)
 		schedule_question(n);
 	else
 		n->question = client_submit(client, &op, QUESTION_TIMEOUT_MS, on_answer, n);
-	buf_free(&question);
 }
 
 /* ---- the process ---- */

@@ -92,7 +92,7 @@ static void scan_all_namespaces(struct linux_mount *m)
 {
 	DIR *processes = opendir("/proc");
 	const struct dirent *process;
-	struct buf seen = {0};
+	SCOPED(buf_free) struct buf seen = {0};
 
 	if (m->submounts.device[0] == '\0')
 		find_own_device(m);
@@ -103,7 +103,6 @@ static void scan_all_namespaces(struct linux_mount *m)
 	}
 	if (processes != NULL)
 		(void)closedir(processes);
-	buf_free(&seen);
 	m->submounts.scanned_ms = clock_mono_ms();
 }
 

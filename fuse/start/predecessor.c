@@ -110,7 +110,7 @@ static int64_t send_state(const struct candidate *c)
 {
 	struct mount *m = c->program->mount;
 	int fds[HANDOVER_FDS] = {-1, mount_device(m)}, rc;
-	struct buf state = {0};
+	SCOPED(buf_free) struct buf state = {0};
 	int64_t time_ms;
 
 	mount_save(m, &state);
@@ -119,7 +119,6 @@ static int64_t send_state(const struct candidate *c)
 		time_ms = PAUSE_MS_MAX;
 	fds[0] = memory_file_write(&state);
 	rc = fds[0] >= 0 ? handover_send(c->channel, HANDOVER_STATE, fds, HANDOVER_FDS) : fds[0];
-	buf_free(&state);
 	if (fds[0] >= 0)
 		(void)close(fds[0]);
 	return rc == 0 ? time_ms : rc;

@@ -133,7 +133,7 @@ static int parse_wanted_options(struct remount *r, struct rfs_err *err)
 	const struct mount_options *running = &r->running->options;
 	const bool is_partial = is_from_kernel(r);
 	char *copy = mem_strdup((const char *)r->given.data), *rest = copy;
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 	const char *word;
 	int rc;
 
@@ -153,7 +153,6 @@ static int parse_wanted_options(struct remount *r, struct rfs_err *err)
 	}
 	buf_put_u8(&list, 0);
 	rc = options_parse_helper_list(&r->wanted, (const char *)list.data, geteuid() == 0, err);
-	buf_free(&list);
 	free(copy);
 	return rc;
 }
@@ -200,7 +199,7 @@ static struct shell_line format_take_over(const struct remount *r)
 	const struct mount_options *running = &r->running->options;
 	const char *cluster = keeps_cluster_file(r) ? running->cluster : r->cluster_file;
 	struct shell_line line = SHELL_LINE("raftfs", r->row->path, "--take-over");
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 
 	if (cluster != NULL)
 		SHELL_ADD(&line, "--cluster", cluster);
@@ -216,7 +215,6 @@ static struct shell_line format_take_over(const struct remount *r)
 	if (list.len > 0)
 		list.data[list.len - 1] = '\0';
 	SHELL_ADD(&line, "-o", list.len > 0 ? (const char *)list.data : "defaults");
-	buf_free(&list);
 	return line;
 }
 
@@ -324,12 +322,11 @@ bool remount_is_asked(int argc, char **argv)
 {
 	char **copy = mem_dup(argv, ((size_t)argc + 1) * sizeof(*argv)); /* getopt(3) reorders it */
 	struct mount_options o;
-	struct buf given = {0};
+	SCOPED(buf_free) struct buf given = {0};
 	const bool is_asked =
 	        options_parse_helper_line(&o, argc, copy, &given, &(struct rfs_err){0}) == 0 &&
 	        o.mountpoint != NULL && options_list_has((const char *)given.data, "remount");
 
-	buf_free(&given);
 	free(copy);
 	return is_asked;
 }

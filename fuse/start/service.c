@@ -111,14 +111,13 @@ void service_store_for_crash(void)
 {
 	int clone = clone_device(mount_device(served)), rc = clone;
 	const int journal = keeper_has_room_for_all() ? crash_journal_start(served) : -1;
-	struct buf state = {0};
+	SCOPED(buf_free) struct buf state = {0};
 
 	if (clone >= 0) {
 		rc = mount_save_connection(served, &state) ? store(&state, clone, journal)
 		                                           : -EAGAIN;
 		(void)close(clone);
 	}
-	buf_free(&state);
 	if (rc != 0)
 		log_warn("%s would have to be mounted again after a crash, because raftfs cannot "
 		         "store its FUSE connection: %s",

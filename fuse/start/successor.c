@@ -151,11 +151,10 @@ int successor_copy_options(struct program *p, struct rfs_err *err)
  * that is too late if the old process runs a node, because this process has then opened the data directory. */
 static int check_unnamed_release(const struct program *p, struct rfs_err *err)
 {
-	char *path = mem_printf("%s/.raft/version", p->mountpoint);
+	SCOPED(mem_free_text) char *path = mem_printf("%s/.raft/version", p->mountpoint);
 	char release[SAVED_MOUNT_RELEASE_BYTES];
 	const ssize_t n = files_read_start(path, release, sizeof(release));
 
-	free(path);
 	release[strcspn(release, "\n")] = '\0';
 	if (n >= 0)
 		return saved_mount_check_release(release, err);

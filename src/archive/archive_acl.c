@@ -117,7 +117,7 @@ const char *archive_acl_from_tar(struct archive_entry *e)
 		return "raftfs does not support NFSv4 ACLs";
 	for (size_t i = 0; i < N_KINDS; i++) {
 		struct acl a = {0};
-		struct buf value = {0};
+		SCOPED(buf_free) struct buf value = {0};
 		const char *bad;
 		size_t len;
 
@@ -129,7 +129,6 @@ const char *archive_acl_from_tar(struct archive_entry *e)
 			return bad;
 		acl_put(&value, &a);
 		archive_entry_xattr_add_entry(e, kinds[i].xattr, value.data, value.len);
-		buf_free(&value);
 	}
 	return NULL;
 }

@@ -498,7 +498,9 @@ static int list_table(void *table_listing)
 /* Export the keys of the table that are below the copied directory, which is the current file. */
 static int export_table(struct copying *x, const struct archive_sink *sink)
 {
-	char *top = mem_strdup(archive_key(x)), *below = mem_printf("%s/", top);
+	SCOPED(mem_free_text)
+	char *top = mem_strdup(archive_key(x)),
+	     *below = mem_printf("%s/", top);
 	struct tree_walk w = {.path = &x->key};
 	struct table_listing table = {x->cluster, .top = top};
 	const int rc = moment_read(x->cluster, &x->moment, list_table, &table);
@@ -519,8 +521,6 @@ static int export_table(struct copying *x, const struct archive_sink *sink)
 	buf_clear(&x->key);
 	buf_printf(&x->key, "%s", top);
 	dir_list_free(&table.all);
-	free(below);
-	free(top);
 	return status;
 }
 
@@ -621,7 +621,7 @@ static int begin_moment(struct copying *x)
 
 int archive_export(struct copying *x, const char *key)
 {
-	char *prefix = mem_printf("%s%s", key, key[0] != '\0' ? "/" : "");
+	SCOPED(mem_free_text) char *prefix = mem_printf("%s%s", key, key[0] != '\0' ? "/" : "");
 
 	if (archive_begin(x, key, false) == 0 && begin_moment(x) == 0) {
 		cluster_resolve_ahead(x->cluster, key, x->key.len);
@@ -634,7 +634,6 @@ int archive_export(struct copying *x, const char *key)
 		drop_files(x->ahead);
 		free(x->ahead);
 	}
-	free(prefix);
 	return archive_end(x);
 }
 

@@ -292,14 +292,13 @@ static void settle_xattr_names(struct archive_entry *e)
 	archive_entry_xattr_clear(e);
 	(void)archive_entry_xattr_reset(all);
 	while (archive_entry_xattr_next(all, &name, &value, &len) == ARCHIVE_OK) {
-		char *real = mem_strdup(name);
+		SCOPED(mem_free_text) char *real = mem_strdup(name);
 
 		if (!is_decoded(searched, name, value, len))
 			decode_gnu_name(real);
 		if (archive_find_xattr(e, real, &ignored) == NULL &&
 		    !is_encoded_duplicate(searched, name, value, len))
 			archive_entry_xattr_add_entry(e, real, value, len);
-		free(real);
 	}
 	archive_entry_free(all);
 	archive_entry_free(searched);

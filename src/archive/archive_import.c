@@ -517,14 +517,13 @@ static int import_step_alone(struct importing *im, const struct file_step *t)
 	struct archive_entry *e = archive_entry_new();
 	struct reader xattrs = reader_of(t->xattrs.p, t->xattrs.len);
 	struct fs_str name, value;
-	struct buf data = {0};
+	SCOPED(buf_free) struct buf data = {0};
 	int rc;
 
 	while (file_step_next_xattr(&xattrs, &name, &value)) {
-		char *text = mem_printf("%.*s", (int)name.len, name.p);
+		SCOPED(mem_free_text) char *text = mem_printf("%.*s", (int)name.len, name.p);
 
 		archive_entry_xattr_add_entry(e, text, value.p, value.len);
-		free(text);
 	}
 	buf_clear(&im->x->key);
 	buf_put(&im->x->key, t->key.p, t->key.len);
@@ -535,7 +534,6 @@ static int import_step_alone(struct importing *im, const struct file_step *t)
 		archive_entry_set_symlink(e, (const char *)data.data);
 	rc = store_from_memory(im, e, &data);
 	archive_entry_free(e);
-	buf_free(&data);
 	return rc;
 }
 
@@ -546,7 +544,7 @@ static int send_batch(struct importing *im)
 	struct reader r = reader_of(im->batch.data, im->batch.len);
 	int rc = im->n_batch > 0 ? change(im, &op) : 0;
 	const uint64_t n_done = rc == 0 ? im->result.value : 0;
-	char *key = mem_strdup(archive_key(im->x));
+	SCOPED(mem_free_text) char *key = mem_strdup(archive_key(im->x));
 	struct file_step t;
 
 	if (rc == -EACCES)
@@ -555,7 +553,6 @@ static int send_batch(struct importing *im)
 		rc = i >= n_done ? import_step_alone(im, &t) : 0;
 	if (rc == 0)
 		(void)archive_set_key(im->x, key + im->x->root_len);
-	free(key);
 	buf_clear(&im->batch);
 	im->n_batch = 0;
 	return rc;
@@ -641,7 +638,7 @@ static int import_plain(struct importing *im, struct archive_entry *e, const str
                         const struct buf *xattrs)
 {
 	const struct fs_op op = setattr_of(im, e, 0);
-	char *key = mem_strdup(archive_key(im->x));
+	SCOPED(mem_free_text) char *key = mem_strdup(archive_key(im->x));
 	const struct file_step t = {FILE_STEP_PUT,
 	                            fs_str_of(key),
 	                            .mode = op.attr.mode & (S_IFMT | 07777),
@@ -655,7 +652,6 @@ static int import_plain(struct importing *im, struct archive_entry *e, const str
 
 	if (S_ISDIR(t.mode))
 		file_step_put(&im->dirs, &t);
-	free(key);
 	return rc;
 }
 

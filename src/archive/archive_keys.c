@@ -145,25 +145,22 @@ static int find_file(struct cluster *cluster, struct fs_str key, struct fs_attr 
 
 static int put_key(struct cluster *cluster, struct etcd_range key, const struct buf *value)
 {
-	struct buf steps = {0};
-	int rc;
+	SCOPED(buf_free) struct buf steps = {0};
 
 	etcd_step_put(&steps, &(struct etcd_step){
 	                              ETCD_PUT, key,
 	                              .value = {(const char *)value->data, (uint32_t)value->len}});
-	rc = cluster_ask(cluster,
-	                 &(struct fs_op){FS_OP_ETCD_CHANGE, FS_F_ANY_KEY,
-	                                 .etcd = {steps.data, (uint32_t)steps.len, .mode = 0600}},
-	                 NULL);
-	buf_free(&steps);
-	return rc;
+	return cluster_ask(cluster,
+	                   &(struct fs_op){FS_OP_ETCD_CHANGE, FS_F_ANY_KEY,
+	                                   .etcd = {steps.data, (uint32_t)steps.len, .mode = 0600}},
+	                   NULL);
 }
 
 int archive_put_key(struct copying *x, struct archive_entry *e, const struct buf *value,
                     uint64_t *ino)
 {
 	struct fs_attr attr = {0};
-	struct buf bytes = {0};
+	SCOPED(buf_free) struct buf bytes = {0};
 	const bool is_known = find_key(x, e, &bytes);
 	const struct fs_str key = {(const char *)bytes.data, (uint32_t)bytes.len};
 	const enum etcd_dialect dialect = archive_has_loose_spelling(e) ? ETCD_LOOSE : ETCD_EXACT;
@@ -176,6 +173,5 @@ int archive_put_key(struct copying *x, struct archive_entry *e, const struct buf
 	         0)
 		rc = find_file(x->cluster, key, &attr);
 	*ino = attr.ino;
-	buf_free(&bytes);
 	return rc;
 }

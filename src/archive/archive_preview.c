@@ -99,7 +99,7 @@ int archive_preview_confirm(struct archive_preview *p)
 {
 	struct affected files = {0}, dirs = {0};
 	int status = check_lookups(p, pipeline_drain(&p->lookups));
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (status != 0)
 		return status;
@@ -118,7 +118,6 @@ int archive_preview_confirm(struct archive_preview *p)
 		           dirs.n == 1 ? "directory" : "directories", (const char *)dirs.keys.data);
 	if (text.len > 0)
 		plan_warn(&p->x->plan, "the import %s", (const char *)text.data);
-	buf_free(&text);
 	buf_free(&files.keys);
 	buf_free(&dirs.keys);
 	status = plan_review(&p->x->plan, &p->x->failure);

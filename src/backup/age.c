@@ -279,7 +279,7 @@ static int read_key_file(FILE *f, struct buf *text, struct rfs_err *err)
 int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err)
 {
 	FILE *f = fopen(strcmp(path, "-") == 0 ? "/dev/stdin" : path, "re");
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int key = -1;
 
 	if (f == NULL)
@@ -289,7 +289,6 @@ int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err)
 		(void)rfs_err_set(err, -EIO, "cannot copy the key: %s", rfs_strerror(key));
 	*needs_plugin = contains((const char *)text.data, "AGE-PLUGIN-");
 	(void)fclose(f);
-	buf_free(&text);
 	return key >= 0 ? key : rfs_err_prefix(err, "--identity %s", path);
 }
 
@@ -319,7 +318,7 @@ static int parse_recipients(struct buf *recipients, char *text, struct rfs_err *
 
 static int add_recipients(struct buf *recipients, const char *value, struct rfs_err *err)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	FILE *f;
 	int rc;
 
@@ -340,7 +339,6 @@ static int add_recipients(struct buf *recipients, const char *value, struct rfs_
 	(void)fclose(f);
 	if (rc == 0)
 		rc = parse_recipients(recipients, (char *)text.data, err);
-	buf_free(&text);
 	return rc == 0 ? 0 : rfs_err_prefix(err, "--encrypt-to %s", value);
 }
 
@@ -370,13 +368,11 @@ int age_parse_recipients(struct buf *recipients, const struct age_values *given,
  * ends with "pq", as in "age1pq1...". */
 static bool is_post_quantum(const struct buf *recipients)
 {
+	SCOPED(mem_free_text)
 	char *first = mem_strndup((const char *)recipients->data, recipients->len);
-	bool is_it;
 
 	first[strcspn(first, "\n")] = '\0';
-	is_it = text_has_prefix(first, "age1") && contains(first, "pq1");
-	free(first);
-	return is_it;
+	return text_has_prefix(first, "age1") && contains(first, "pq1");
 }
 
 int age_create_key(struct buf *recipients, struct rfs_err *err)
@@ -405,7 +401,7 @@ int age_create_key(struct buf *recipients, struct rfs_err *err)
 
 int age_rehearse(const struct buf *recipients, struct rfs_err *err)
 {
-	struct buf all = {0};
+	SCOPED(buf_free) struct buf all = {0};
 	int key, rc;
 
 	buf_printf(&all, "%s", (const char *)recipients->data);
@@ -413,6 +409,5 @@ int age_rehearse(const struct buf *recipients, struct rfs_err *err)
 	rc = key >= 0 ? check_recipients(&all, err) : key;
 	if (key >= 0)
 		(void)close(key);
-	buf_free(&all);
 	return rc;
 }

@@ -226,12 +226,11 @@ void backup_list_select_expired(struct backup_list *list, const struct backup_na
 
 int backup_dir_delete(const char *dir, const struct backup_name *name, struct rfs_err *err)
 {
-	char *path = mem_printf("%s/%s", dir, name->text);
+	SCOPED(mem_free_text) char *path = mem_printf("%s/%s", dir, name->text);
 	int rc = 0;
 
 	if (unlink(path) != 0 && errno != ENOENT)
 		rc = rfs_err_set(err, -errno, "cannot delete %s: %s", path, rfs_strerror(-errno));
-	free(path);
 	return rc;
 }
 

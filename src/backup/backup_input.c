@@ -281,10 +281,9 @@ static int download_backups(const struct backup_request *req, const char *remote
 		                   rfs_strerror(-errno));
 	rc = backup_remote_list(&r, remote, list, err);
 	if (rc == -ENOTDIR) {
-		char *to = mem_printf("%s/" ONLY_FILE, dir);
+		SCOPED(mem_free_text) char *to = mem_printf("%s/" ONLY_FILE, dir);
 
 		rc = backup_remote_download(&r, remote, to, err);
-		free(to);
 	} else if (rc == 0 && list->n == 0) {
 		rc = rfs_err_set(err, -ENOENT, "there is no daily backup");
 	} else if (rc == 0) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/xattr.h>
 #include <unistd.h>
+#include "../base/files.h"
 #include "../base/mem.h"
 #include "../datadir/backup_file.h"
 #include "age.h"
@@ -30,13 +31,12 @@ static FILE *open_plain(int fd, const struct backup_name *name, int key, struct 
 
 void backup_order_read_index(const char *dir, struct backup_name *name, int key)
 {
-	char *path = mem_printf("%s/%s", dir, name->text);
-	const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	SCOPED(mem_free_text) char *path = mem_printf("%s/%s", dir, name->text);
+	SCOPED(files_close) const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	struct backup_info info = {0};
 	struct rfs_err ignored = {0};
 	FILE *plain;
 
-	free(path);
 	if (fd < 0)
 		return;
 	backup_dir_read_index(dir, name);
@@ -45,7 +45,6 @@ void backup_order_read_index(const char *dir, struct backup_name *name, int key)
 		name->index = info.pos.index;
 		(void)fclose(plain);
 	}
-	(void)close(fd);
 }
 
 static bool are_comparable(const struct backup_name *a, const struct backup_name *b)

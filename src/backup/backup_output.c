@@ -26,7 +26,7 @@ static int output_failed(const struct backup_output *o, struct rfs_err *err)
 
 static int start_encrypting(struct backup_output *o, struct rfs_err *err)
 {
-	struct buf all = {0};
+	SCOPED(buf_free) struct buf all = {0};
 	int key;
 
 	buf_put(&all, o->recipients->data, o->recipients->len);
@@ -35,7 +35,6 @@ static int start_encrypting(struct backup_output *o, struct rfs_err *err)
 		o->key = key;
 		o->plain = age_encrypt(&all, fileno(o->file), &o->age_err);
 	}
-	buf_free(&all);
 	*err = o->age_err;
 	return err->code;
 }
@@ -44,12 +43,11 @@ static int start_encrypting(struct backup_output *o, struct rfs_err *err)
  * temporary name with ".partial". The next daily backup deletes such a file if it is left behind. */
 static int open_output(struct backup_output *o, struct rfs_err *err)
 {
-	char *partial = mem_printf("%s" BACKUP_PARTIAL, o->path);
+	SCOPED(mem_free_text) char *partial = mem_printf("%s" BACKUP_PARTIAL, o->path);
 
 	o->chunks = o->bytes = 0;
 	o->age_err = (struct rfs_err){0};
 	o->file = o->stream != NULL ? o->stream : fsdir_new_unnamed(partial, o->temporary, err);
-	free(partial);
 	if (o->file == NULL && err->code == -ENAMETOOLONG) {
 		*err = (struct rfs_err){0};
 		o->file = fsdir_new_unnamed(o->path, o->temporary, err);

@@ -35,7 +35,7 @@ static bool is_listing_of_file(const char *remote, const char *lines)
 static int list_copies(const struct rclone *r, const char *remote, const char *maker,
                        bool is_partial, struct backup_list *list, struct rfs_err *err)
 {
-	struct buf lines = {0};
+	SCOPED(buf_free) struct buf lines = {0};
 	int rc = rclone_read(r, (struct rclone_call){"lsf", remote, .second = "--format=ps"},
 	                     &lines, err);
 
@@ -43,7 +43,6 @@ static int list_copies(const struct rclone *r, const char *remote, const char *m
 		rc = rfs_err_set(err, -ENOTDIR, "%s is a file", remote);
 	else if (rc == 0)
 		backup_list_parse(list, (const char *)lines.data, maker, is_partial);
-	buf_free(&lines);
 	return rc;
 }
 
@@ -90,7 +89,7 @@ int backup_remote_delete_partial(const struct rclone *r, const char *remote, con
 int backup_remote_probe(const struct rclone *r, const char *remote,
                         struct backup_remote_traits *traits, struct rfs_err *err)
 {
-	char *name = mem_printf(".raftctl-%016" PRIx64, clock_random_u64());
+	SCOPED(mem_free_text) char *name = mem_printf(".raftctl-%016" PRIx64, clock_random_u64());
 	char *path = backup_remote_path(remote, name);
 	int rc = run_on_file(r, "touch", remote, name, err);
 	struct backup_list list = {0};
@@ -107,7 +106,6 @@ int backup_remote_probe(const struct rclone *r, const char *remote,
 	}
 	free(list.at);
 	free(path);
-	free(name);
 	return rc;
 }
 
@@ -186,10 +184,9 @@ int backup_remote_download_newest(const struct rclone *r, const char *remote,
 {
 	for (size_t i = 0; i < list->n; i++) {
 		char *from = backup_remote_path(remote, list->at[i].text);
-		char *to = mem_printf("%s/%s", dir, list->at[i].text);
+		SCOPED(mem_free_text) char *to = mem_printf("%s/%s", dir, list->at[i].text);
 		const int rc = backup_remote_download(r, from, to, err);
 
-		free(to);
 		free(from);
 		if (rc != 0 || !list->at[i].without_majority)
 			return rc;

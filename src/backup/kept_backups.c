@@ -12,11 +12,10 @@
 
 void kept_backups_read(struct kept_backups *kept, const char *settings_dir)
 {
-	char *path = mem_printf("%s/" KEPT_BACKUPS_FILE, settings_dir);
+	SCOPED(mem_free_text) char *path = mem_printf("%s/" KEPT_BACKUPS_FILE, settings_dir);
 	char text[sizeof(kept->dirs)] = "", *rest = text;
 
 	(void)files_read_start(path, text, sizeof(text));
-	free(path);
 	kept->n = 0;
 	for (char *line; kept->n < KEPT_BACKUPS_MAX && (line = strsep(&rest, "\n")) != NULL;)
 		if (line[0] == '/' &&

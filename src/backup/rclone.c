@@ -13,6 +13,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/files.h"
 #include "../base/mem.h"
 #include "../base/minmax.h"
 #include "../base/process/interrupts.h"
@@ -242,7 +243,7 @@ static int explain_exit(const struct rclone *r, const char *verb, int code, int 
 	};
 	const off_t from = lseek(messages, 0, SEEK_END) - (off_t)(MESSAGES_BYTES - 1);
 	char text[MESSAGES_BYTES] = "";
-	struct buf words = {0};
+	SCOPED(buf_free) struct buf words = {0};
 
 	if (code == EXIT_NOT_STARTED)
 		return rfs_err_set(
@@ -258,13 +259,12 @@ static int explain_exit(const struct rclone *r, const char *verb, int code, int 
 	put_plain_words(r, text, &words);
 	(void)rfs_err_set(err, -EIO, "'rclone %s' exited with status %d%s%s", verb, code,
 	                  words.len > 0 ? ":" : "", words.len > 0 ? (const char *)words.data : "");
-	buf_free(&words);
 	return -EIO;
 }
 
 int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rfs_err *err)
 {
-	const int messages = memfd_create("rclone", MFD_CLOEXEC);
+	SCOPED(files_close) const int messages = memfd_create("rclone", MFD_CLOEXEC);
 	int ends[2] = {-1, -1}, code = 0, rc = 0;
 	const bool has_files = messages >= 0 && pipe2(ends, O_CLOEXEC) == 0;
 	const pid_t pid = has_files ? start_rclone(r, call, ends[1], messages) : -errno;
@@ -281,7 +281,6 @@ int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rf
 	if (rc == 0 && code != 0)
 		rc = explain_exit(r, call->verb, code, messages, err);
 	(void)close(ends[0]);
-	(void)close(messages);
 	return rc;
 }
 

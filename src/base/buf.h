@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include "mem.h"
 
 /* A buffer of zeros is empty. */
 struct buf {

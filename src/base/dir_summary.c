@@ -18,7 +18,7 @@ bool dir_summary_read(int dir_fd, const char *path, char summary[DIR_SUMMARY_BYT
 {
 	struct dirent **entries = NULL;
 	const int n = scandirat(dir_fd, path, &entries, is_real_entry, alphasort);
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	for (int i = 0; i < n && i < NAMES_MAX; i++) {
 		if (i > 0)
@@ -29,7 +29,6 @@ bool dir_summary_read(int dir_fd, const char *path, char summary[DIR_SUMMARY_BYT
 		buf_printf(&text, " and %d more", n - NAMES_MAX);
 	buf_put_u8(&text, 0);
 	(void)snprintf(summary, DIR_SUMMARY_BYTES, "%s", (const char *)text.data);
-	buf_free(&text);
 	for (int i = 0; i < n; i++)
 		free(entries[i]);
 	free(entries);

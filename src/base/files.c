@@ -21,6 +21,15 @@
 static struct rlimit at_start;
 static bool raised;
 
+void files_close(const int *fd)
+{
+	const int saved = errno;
+
+	if (*fd >= 0)
+		(void)close(*fd);
+	errno = saved;
+}
+
 ssize_t files_read_start(const char *path, char *text, size_t size)
 {
 	FILE *f = fopen(path, "re");
@@ -87,11 +96,10 @@ int files_open_temporary(const char *default_dir)
 {
 	const char *given = getenv("TMPDIR");
 	const char *dir = given != NULL && given[0] != '\0' ? given : default_dir;
-	char *path = mem_printf("%s/raftctl-XXXXXX", dir);
+	SCOPED(mem_free_text) char *path = mem_printf("%s/raftctl-XXXXXX", dir);
 	int fd = open(dir, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
 
 	if (fd < 0 && (fd = mkostemp(path, O_CLOEXEC)) >= 0)
 		(void)unlink(path);
-	free(path);
 	return fd;
 }

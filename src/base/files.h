@@ -3,6 +3,10 @@
 #define RFS_BASE_FILES_H
 
 #include <sys/types.h>
+#include "mem.h"
+
+/* For SCOPED(): close *fd unless it is negative. errno stays as it is. */
+void files_close(const int *fd);
 
 /* Read the first `size` - 1 bytes of a file into `text`, and append a NUL. Returns the number of
  * bytes, or -errno; then `text` is "". */

@@ -231,6 +231,7 @@ static int is_real_entry(const struct dirent *e)
 
 static int remove_entries(int at, const char *name, void (*tick)(void))
 {
+	SCOPED(files_close)
 	const int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	struct dirent **entries = NULL;
 	int n, first_error;
@@ -248,7 +249,6 @@ static int remove_entries(int at, const char *name, void (*tick)(void))
 		free(entries[i]);
 	}
 	free(entries);
-	(void)close(fd);
 	return first_error;
 }
 

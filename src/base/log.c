@@ -90,7 +90,7 @@ static int put_stamp(char *line, size_t size, enum log_level level)
  * Returns the new length. */
 static size_t escape_message(char *text, size_t size)
 {
-	struct buf shown = {0};
+	SCOPED(buf_free) struct buf shown = {0};
 	size_t len;
 
 	text_put_printable(&shown, text, strlen(text));
@@ -100,7 +100,6 @@ static size_t escape_message(char *text, size_t size)
 	if (len > 0)
 		memcpy(text, shown.data, len);
 	text[len] = '\0';
-	buf_free(&shown);
 	return len;
 }
 

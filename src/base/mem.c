@@ -100,3 +100,8 @@ void *mem_dup(const void *p, size_t n)
 		memcpy(q, p, n);
 	return q;
 }
+
+void mem_free_text(char **text)
+{
+	free(*text);
+}

@@ -27,4 +27,6 @@ static inline size_t mem_cost(size_t size)
 /* Put this before the declaration of a local variable. `release` gets the variable's address when its scope ends. */
 #define SCOPED(release) [[gnu::cleanup(release)]]
 
+void mem_free_text(char **text); /* for SCOPED() */
+
 #endif

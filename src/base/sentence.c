@@ -29,14 +29,13 @@ static bool is_awkward(const char *text, bool is_name)
 __attribute__((format(printf, 1, 0))) static size_t measure_until(const char *fmt, const char *end,
                                                                   va_list ap)
 {
-	char *beginning = mem_strndup(fmt, (size_t)(end - fmt));
+	SCOPED(mem_free_text) char *beginning = mem_strndup(fmt, (size_t)(end - fmt));
 	va_list copy;
 	int len;
 
 	va_copy(copy, ap);
 	len = vsnprintf(NULL, 0, beginning, copy);
 	va_end(copy);
-	free(beginning);
 	rfs_check(len >= 0);
 	return (size_t)len;
 }
@@ -70,7 +69,7 @@ put_sentence(struct buf *out, bool names_are_paths, const char *fmt, va_list ap)
 		if (*kind == 's') {
 			const size_t from = measure_until(fmt, at, ap),
 			             to = measure_until(fmt, kind + 1, ap);
-			char *part = mem_strndup(raw + from, to - from);
+			SCOPED(mem_free_text) char *part = mem_strndup(raw + from, to - from);
 
 			if (is_awkward(part, names_are_paths ? is_absolute_path(part)
 			                                     : is_place_of_name(raw, from))) {
@@ -78,7 +77,6 @@ put_sentence(struct buf *out, bool names_are_paths, const char *fmt, va_list ap)
 				shell_put_explanation(out, part);
 				done = to;
 			}
-			free(part);
 		}
 		at = strchr(kind + 1, '%');
 	}
@@ -97,29 +95,26 @@ char *sentence_vformat(const char *fmt, va_list ap)
 
 bool sentence_has_awkward_part(const char *fmt, va_list ap)
 {
-	struct buf out = {0};
-	const bool has_awkward_part = put_sentence(&out, true, fmt, ap);
+	SCOPED(buf_free) struct buf out = {0};
 
-	buf_free(&out);
-	return has_awkward_part;
+	return put_sentence(&out, true, fmt, ap);
 }
 
 struct shell_line sentence_name(const char *name)
 {
-	struct buf escaped = {0};
+	SCOPED(buf_free) struct buf escaped = {0};
 	struct shell_line shown = {0};
 
 	if (is_awkward(name, true))
 		shell_put_explanation(&escaped, name);
 	(void)snprintf(shown.text, sizeof(shown.text), "%s",
 	               escaped.len > 0 ? (const char *)escaped.data : name);
-	buf_free(&escaped);
 	return shown;
 }
 
 struct shell_line sentence_first_name(const char *name)
 {
-	struct buf printable = {0};
+	SCOPED(buf_free) struct buf printable = {0};
 	struct shell_line shown;
 
 	if (strpbrk(name, " (") == NULL && !is_awkward(name, true))
@@ -127,6 +122,5 @@ struct shell_line sentence_first_name(const char *name)
 	text_put_printable(&printable, name, strlen(name));
 	buf_put_u8(&printable, 0);
 	shown = SHELL_LINE((const char *)printable.data);
-	buf_free(&printable);
 	return shown;
 }

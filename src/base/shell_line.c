@@ -65,7 +65,7 @@ static void give_up(struct shell_line *line)
 void shell_line_add_syntax(struct shell_line *line, const char *syntax)
 {
 	const size_t len = strlen(line->text);
-	struct buf added = {0};
+	SCOPED(buf_free) struct buf added = {0};
 
 	if (line->uses_eval && strcmp(syntax, " ") != 0)
 		put_word(&added, syntax);
@@ -75,24 +75,22 @@ void shell_line_add_syntax(struct shell_line *line, const char *syntax)
 		give_up(line);
 	else
 		memcpy(line->text + len, added.data, added.len + 1);
-	buf_free(&added);
 }
 
 /* Convert `line` to the form `eval QUOTED-COMMAND`. This is needed for a word that ends with a newline: such a word
  * cannot be written as "$(printf ...)", because the shell strips trailing newlines from the output. */
 static void switch_to_eval(struct shell_line *line)
 {
-	char *so_far = mem_strdup(line->text);
+	SCOPED(mem_free_text) char *so_far = mem_strdup(line->text);
 
 	*line = (struct shell_line){.text = "eval ", .uses_eval = true};
 	shell_line_add_syntax(line, so_far);
-	free(so_far);
 }
 
 void shell_line_extend(struct shell_line *line, const char *text)
 {
 	size_t n = strlen(text);
-	struct buf quoted = {0};
+	SCOPED(buf_free) struct buf quoted = {0};
 	char *beginning;
 
 	/* If `text` is long enough to fill a struct shell_arg, shell_format() may have truncated it. Print no command
@@ -111,7 +109,6 @@ void shell_line_extend(struct shell_line *line, const char *text)
 			switch_to_eval(line);
 	}
 	shell_line_add_syntax(line, (const char *)quoted.data);
-	buf_free(&quoted);
 	free(beginning);
 }
 
@@ -180,7 +177,7 @@ const char *shell_before_name(const char *name)
 
 void shell_put_explanation(struct buf *out, const char *text)
 {
-	struct buf shown = {0};
+	SCOPED(buf_free) struct buf shown = {0};
 
 	text_put_printable(&shown, text, strlen(text));
 	buf_put_u8(&shown, 0);
@@ -197,5 +194,4 @@ void shell_put_explanation(struct buf *out, const char *text)
 			buf_printf(out, "%c", *c);
 		}
 	}
-	buf_free(&shown);
 }

@@ -96,12 +96,11 @@ void text_put_printable(struct buf *b, const void *p, size_t n)
 
 bool text_is_printable(const char *text)
 {
-	struct buf shown = {0};
+	SCOPED(buf_free) struct buf shown = {0};
 	bool is_same;
 
 	text_put_printable(&shown, text, strlen(text));
 	is_same = shown.len == strlen(text); /* every escape is longer than its byte */
-	buf_free(&shown);
 	return is_same;
 }
 
@@ -136,12 +135,11 @@ void text_put_vformat(struct buf *shown, const char *fmt, va_list ap)
 
 void text_vprint(FILE *f, const char *fmt, va_list ap)
 {
-	struct buf shown = {0};
+	SCOPED(buf_free) struct buf shown = {0};
 
 	text_put_vformat(&shown, fmt, ap);
 	if (shown.len > 0)
 		(void)fwrite(shown.data, 1, shown.len, f);
-	buf_free(&shown);
 }
 
 void text_print(FILE *f, const char *fmt, ...)

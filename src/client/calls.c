@@ -280,7 +280,7 @@ uint64_t client_room_to_read_ahead(struct client *c, const struct fs_op *read)
 
 	/* NOLINTNEXTLINE(misc-redundant-expression): two headers define the same number */
 	static_assert(CLIENT_READ_AHEAD_BYTES_MIN == CACHE_LARGE_READ_BYTES,
-	               "the cache must make room for it");
+	              "the cache must make room for it");
 	return cache != NULL ? cache_room_to_read_ahead(cache, read) : 0;
 }
 

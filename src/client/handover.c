@@ -94,13 +94,12 @@ static const struct fields change_fields = FIELDS(change_list, struct saved_chan
 static void put_change(struct buf *list, struct saved_change s, const struct fs_op *op)
 {
 	const struct fields op_fields = fs_op_fields(op->kind);
-	struct buf encoded = {0};
+	SCOPED(buf_free) struct buf encoded = {0};
 
 	fields_put(&encoded, &op_fields, op);
 	s.op = encoded.data;
 	s.op_len = (uint32_t)encoded.len;
 	fields_put_item(list, &change_fields, &s);
-	buf_free(&encoded);
 }
 
 static void save_change(struct buf *list, const struct client_req *r)
@@ -139,7 +138,7 @@ void client_save(const struct client *c, struct buf *out)
 	                         .cluster_id = c->links.cluster_id,
 	                         .seen = client_seen(c),
 	                         .seen_elsewhere = c->links.question.seen[WIRE_SEEN_ELSEWHERE]};
-	struct buf changes = {0}, locks = {0};
+	SCOPED(buf_free) struct buf changes = {0}, locks = {0};
 	const struct client_req *r;
 	const struct local_lock *k;
 
@@ -158,8 +157,6 @@ void client_save(const struct client *c, struct buf *out)
 	s.locks = locks.data;
 	s.locks_len = (uint32_t)locks.len;
 	fields_put(out, &client_fields, &s);
-	buf_free(&changes);
-	buf_free(&locks);
 }
 
 uint64_t client_change_number(const struct client_req *r)

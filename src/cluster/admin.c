@@ -63,7 +63,7 @@ static int ask_for_roster(struct cluster *c, const struct wire_admin *what, uint
 {
 	struct rfs_err err = {0};
 	struct answer a = {0};
-	struct buf bytes = {0};
+	SCOPED(buf_free) struct buf bytes = {0};
 	int rc;
 
 	client_admin_roster(c->client, what, timeout_ms, &bytes, on_answer, &a);
@@ -71,7 +71,6 @@ static int ask_for_roster(struct cluster *c, const struct wire_admin *what, uint
 		(void)cluster_explain_admin(c, rc, a.text, f);
 	else if (roster_decode(r, bytes.data, bytes.len, &err) != 0)
 		rc = failure_set(f, RFS_EPROTO, "%s", err.msg);
-	buf_free(&bytes);
 	return rc;
 }
 

@@ -18,14 +18,13 @@ struct early_read {
 
 static struct early_read *find_read(struct early_read *all, const struct fs_op *op)
 {
-	struct buf key = {0};
+	SCOPED(buf_free) struct buf key = {0};
 	struct early_read *r;
 
 	if (all == NULL)
 		return NULL;
 	fs_op_put(&key, op);
 	HASH_FIND(hh, all, key.data, key.len, r);
-	buf_free(&key);
 	return r;
 }
 

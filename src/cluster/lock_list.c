@@ -77,11 +77,12 @@ static void record_key(struct lock_list *all, uint64_t ino, const char *key)
 /* Find the names of the locked files below a directory. Skips directories that were removed. */
 static int search_tree(struct lock_list *all, uint64_t ino, const char *path)
 {
-	struct dir_list d = {0};
+	SCOPED(dir_list_free) struct dir_list d = {0};
 	int rc = cluster_list_dir(all->cluster, ino, &d);
 
 	for (size_t i = 0; i < d.n && rc == 0 && all->nameless > 0; i++) {
 		const struct dir_entry *e = &d.at[i];
+		SCOPED(mem_free_text)
 		char *key = mem_printf("%s%s%s", path, path[0] != '\0' ? "/" : "", e->name);
 
 		cluster_list_next_ahead(all->cluster, &d, i);
@@ -91,9 +92,7 @@ static int search_tree(struct lock_list *all, uint64_t ino, const char *path)
 		/* Skip an unreadable directory. The nodes have not listed the locks in it either. */
 		if (rc == -EACCES)
 			rc = 0;
-		free(key);
 	}
-	dir_list_free(&d);
 	return rc == -ENOENT || rc == -ESTALE || rc == -ENOTDIR ? 0 : rc;
 }
 

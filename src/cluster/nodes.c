@@ -136,7 +136,7 @@ static void add_to_list(struct buf *list, const struct survey *s, raft_id id)
 int survey_find_node(const struct survey *s, const char *text, raft_id *id, struct rfs_err *err)
 {
 	const struct wire_status *st = view_members(s);
-	struct buf all = {0}, found = {0};
+	SCOPED(buf_free) struct buf all = {0}, found = {0};
 	unsigned n_found = 0;
 	uint64_t number;
 	int rc = 0;
@@ -162,7 +162,5 @@ int survey_find_node(const struct survey *s, const char *text, raft_id *id, stru
 	else if (n_found > 1)
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s names several nodes: %s. Use the id", text,
 		                 (const char *)found.data);
-	buf_free(&all);
-	buf_free(&found);
 	return rc;
 }

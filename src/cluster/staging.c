@@ -14,7 +14,7 @@ int cluster_stage(struct cluster *c, struct file_step put, uint64_t *ino)
 {
 	struct fs_str rest = put.data;
 	struct fs_result res;
-	struct buf step = {0};
+	SCOPED(buf_free) struct buf step = {0};
 	int rc;
 
 	do {
@@ -29,7 +29,6 @@ int cluster_stage(struct cluster *c, struct file_step put, uint64_t *ino)
 		put.kind = FILE_STEP_APPEND;
 		rest = (struct fs_str){rest.p + put.data.len, rest.len - put.data.len};
 	} while (rc == 0 && rest.len > 0 && !cluster_is_interrupted(c));
-	buf_free(&step);
 	return rc == 0 && rest.len > 0 ? -EINTR : rc;
 }
 

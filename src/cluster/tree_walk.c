@@ -57,7 +57,7 @@ void *tree_walk_leave(struct tree_walk *w)
 
 int tree_walk_collect(struct cluster *c, const char *key, uint64_t top, struct dir_list *all)
 {
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 	struct tree_walk w = {.path = &path};
 	int rc;
 
@@ -76,6 +76,5 @@ int tree_walk_collect(struct cluster *c, const char *key, uint64_t top, struct d
 		if (S_ISDIR(e->attr.mode))
 			rc = tree_walk_list(&w, c, e->attr.ino, NULL);
 	}
-	buf_free(&path);
 	return rc;
 }

@@ -67,18 +67,15 @@ struct target {
 static int copy_xattr(void *target, const char *name, const void *value, size_t len)
 {
 	const struct target *to = target;
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 	struct acl a;
-	int rc;
 
 	if (strcmp(name, ACL_XATTR_ACCESS) != 0 || acl_get(&a, value, len) != 0 || a.n == 0)
 		return xattrs_set(to->cluster, to->ino, name, value, len);
 	/* Setting an ACL also sets the file's mode, so adjust the ACL to the wanted mode first. */
 	acl_chmod(&a, to->mode);
 	acl_put(&list, &a);
-	rc = xattrs_set(to->cluster, to->ino, name, list.data, list.len);
-	buf_free(&list);
-	return rc;
+	return xattrs_set(to->cluster, to->ino, name, list.data, list.len);
 }
 
 /* The order matters. The owner is set first, because that removes file capabilities. The mode is set after the ACL,

@@ -760,12 +760,11 @@ int config_load(struct config *cfg, const char *path, struct rfs_err *err)
 {
 	struct loader *l;
 	struct toml_doc *doc = NULL;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = read_file(path, &text, err);
 
 	if (rc == 0)
 		rc = parse_file(path, &text, &doc, err);
-	buf_free(&text);
 	if (rc != 0)
 		return rc;
 	l = mem_zalloc(sizeof(*l));

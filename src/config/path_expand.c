@@ -69,10 +69,9 @@ static size_t measure_variable(const char *p)
 static bool put_expansion(struct expansion *e, const char *p, int n)
 {
 	const int braces = p[1] == '{' && p[n - 1] == '}';
-	char *name = mem_printf("%.*s", n - 1 - 2 * braces, p + 1 + braces);
+	SCOPED(mem_free_text) char *name = mem_printf("%.*s", n - 1 - 2 * braces, p + 1 + braces);
 	const char *value = p[0] == '~' ? get_home(e, name) : get_variable(e, name);
 
-	free(name);
 	if (value != NULL)
 		buf_put(&e->path, value, strlen(value));
 	return value != NULL;
@@ -124,12 +123,11 @@ static bool exists_unexpanded(const char *folder, const char *path)
 {
 	const size_t sign = path[0] == '~' ? 0 : strcspn(path, "$");
 	const int n = (int)(sign + strcspn(path + sign, "/"));
+	SCOPED(mem_free_text)
 	char *start = mem_printf("%s/%.*s", path[0] == '/' ? "" : folder, n, path);
 	struct stat st;
-	const bool exists = lstat(start, &st) == 0 || (errno != ENOENT && errno != ENOTDIR);
 
-	free(start);
-	return exists;
+	return lstat(start, &st) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
 
 char *path_expand_unless_exists(const char *folder, const char *path)

@@ -34,12 +34,11 @@ bool config_path_as_written(const char *file, const char *text, char out[PATH_MA
 
 bool config_path_resolve(const char *file, const char *text, char out[PATH_MAX])
 {
-	char *folder = mem_strndup(file, (size_t)measure_folder(file));
+	SCOPED(mem_free_text) char *folder = mem_strndup(file, (size_t)measure_folder(file));
 	char *path = path_expand_unless_exists(folder, text);
 	const bool fits = config_path_as_written(file, path, out);
 
 	free(path);
-	free(folder);
 	return fits;
 }
 

@@ -248,12 +248,11 @@ static void rewrite_value(struct rewrite *r, enum notation notation, bool is_in_
 /* Rewrite "KEY =", and return the notation of its value. */
 static enum notation rewrite_key(struct rewrite *r)
 {
-	char *key = mem_strndup(r->at, strspn(r->at, KEY_CHARS));
+	SCOPED(mem_free_text) char *key = mem_strndup(r->at, strspn(r->at, KEY_CHARS));
 	const char *dot = strrchr(key, '.');
 	const enum notation notation = r->notation_of(dot != NULL ? dot + 1 : key);
 
 	copy_bytes(r, strlen(key));
-	free(key);
 	skip_blanks(r);
 	if (*r->at != '=')
 		note_slip(r, "a key and its value need = between them");

@@ -124,11 +124,10 @@ static int read_chunk(FILE *f, struct buf *out, struct rfs_err *err)
 bool backup_read_head(FILE *f, struct backup_info *info)
 {
 	struct rfs_err ignored = {0};
-	struct buf chunk = {0};
+	SCOPED(buf_free) struct buf chunk = {0};
 	const bool is_good = read_chunk(f, &chunk, &ignored) == 1 &&
 	                     backup_check_chunk(chunk.data, chunk.len, true, info, &ignored) == 0;
 
-	buf_free(&chunk);
 	return is_good && info->newer_format == 0;
 }
 
@@ -241,7 +240,7 @@ static int import_old_chunks(struct source *from, struct buf *chunk, const char 
 /* After the last chunk, the file must end, or have exactly the right trailer. */
 static int check_end(struct source *from, struct rfs_err *err)
 {
-	struct buf wanted = {0}, got = {0};
+	SCOPED(buf_free) struct buf wanted = {0}, got = {0};
 	int rc = 0;
 
 	backup_trailer_put(from->trailer, &wanted);
@@ -253,8 +252,6 @@ static int check_end(struct source *from, struct rfs_err *err)
 	else if (memcmp(got.data, wanted.data, got.len) != 0)
 		rc = rfs_err_set(err, RFS_ECORRUPT,
 		                 "the SHA-256 at the end of the backup is wrong");
-	buf_free(&wanted);
-	buf_free(&got);
 	return rc;
 }
 
@@ -272,7 +269,7 @@ int backup_import(FILE *f, const char *path, const char *what, const char *store
                   struct backup_info *info, struct rfs_err *err)
 {
 	struct source from = {.f = f, .trailer = backup_trailer_new()};
-	struct buf chunk = {0};
+	SCOPED(buf_free) struct buf chunk = {0};
 	int rc;
 
 	progress_begin(&from.progress, what, size_of(f), true);
@@ -281,14 +278,13 @@ int backup_import(FILE *f, const char *path, const char *what, const char *store
 		rc = import_old_chunks(&from, &chunk, store_dir, info, err);
 	else if (rc == 0)
 		rc = import_chunks(&from, &chunk, store_dir, info, err);
-	buf_free(&chunk);
 	return close_source(&from, path, rc, err);
 }
 
 int backup_verify_checksums(FILE *f, const char *path, const char *what, struct rfs_err *err)
 {
 	struct source from = {.f = f, .trailer = backup_trailer_new()};
-	struct buf chunk = {0};
+	SCOPED(buf_free) struct buf chunk = {0};
 	struct chunk c = {0};
 	int rc = 0;
 
@@ -307,6 +303,5 @@ int backup_verify_checksums(FILE *f, const char *path, const char *what, struct 
 			rc = rfs_err_set(err, RFS_ECORRUPT, "chunk %llu: %s",
 			                 (unsigned long long)seq, bad);
 	}
-	buf_free(&chunk);
 	return close_source(&from, path, rc, err);
 }

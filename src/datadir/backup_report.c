@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/fields.h"
+#include "../base/files.h"
 #include "../base/fsdir.h"
 #include "paths.h"
 
@@ -31,6 +32,7 @@ static char *name_report(char path[DATADIR_PATH_MAX], const char *dir)
 static int read_report(const char *dir, struct wire_backup_report *r)
 {
 	char path[DATADIR_PATH_MAX], bytes[2 * sizeof(*r)];
+	SCOPED(files_close)
 	int fd = open(name_report(path, dir), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct rfs_err ignored;
 	ssize_t n;
@@ -47,7 +49,6 @@ static int read_report(const char *dir, struct wire_backup_report *r)
 		*r = (struct wire_backup_report){0};
 	if (flock(fd, LOCK_SH | LOCK_NB) != 0)
 		r->error[0] = '\0';
-	(void)close(fd);
 	return rc;
 }
 
@@ -73,7 +74,7 @@ int backup_report_write(const char *dir, const struct wire_backup_report *r, int
 {
 	char path[DATADIR_PATH_MAX], temporary[PATH_MAX];
 	FILE *f = fsdir_new_file(name_report(path, dir), temporary, err);
-	struct buf bytes = {0};
+	SCOPED(buf_free) struct buf bytes = {0};
 
 	if (running != NULL)
 		*running = f != NULL ? fcntl(fileno(f), F_DUPFD_CLOEXEC, 0) : -1;
@@ -84,6 +85,5 @@ int backup_report_write(const char *dir, const struct wire_backup_report *r, int
 	fields_put(&bytes, &report_fields, r);
 	if (bytes.len > 0)
 		(void)fwrite(bytes.data, 1, bytes.len, f);
-	buf_free(&bytes);
 	return fsdir_finish_file(f, temporary, path, 0, err);
 }

@@ -19,6 +19,7 @@
 void current_date_write(const char *dir, struct clock_moment at)
 {
 	char path[DATADIR_PATH_MAX], text[FILE_BYTES + 1];
+	SCOPED(files_close)
 	const int fd = open(datadir_path(path, dir, DATADIR_CURRENT_AT),
 	                    O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
@@ -28,7 +29,6 @@ void current_date_write(const char *dir, struct clock_moment at)
 	               DIGITS, ull(at.boot_id), DIGITS, ull(at.mono_ms));
 	if (write(fd, text, FILE_BYTES) != FILE_BYTES)
 		(void)unlink(path);
-	(void)close(fd);
 }
 
 static uint64_t parse_line(const char *line)

@@ -12,13 +12,12 @@
  * escaped, followed by `end`. */
 static void add_matches(const char *dir, size_t len, const char *end, glob_t *found)
 {
-	struct buf pattern = {0};
+	SCOPED(buf_free) struct buf pattern = {0};
 
 	for (size_t i = 0; i < len; i++)
 		buf_printf(&pattern, "%s%c", strchr("*?[\\", dir[i]) != NULL ? "\\" : "", dir[i]);
 	buf_printf(&pattern, "%s", end);
 	(void)glob((const char *)pattern.data, found->gl_pathc > 0 ? GLOB_APPEND : 0, NULL, found);
-	buf_free(&pattern);
 }
 
 static glob_t list_moved(const char *dir)

@@ -14,7 +14,7 @@
 #include "paths.h"
 
 static_assert(CONFIG_NODES_MAX <= RAFT_MEMBERS_MAX,
-               "the limit of voters must not be below the limit of nodes in cluster.toml");
+              "the limit of voters must not be below the limit of nodes in cluster.toml");
 
 int founder_ids_read(const char *dir, struct founder_ids *out, struct rfs_err *err)
 {

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/files.h"
 #include "../base/log.h"
 #include "../base/no_room.h"
 #include "paths.h"
@@ -141,6 +142,7 @@ static void parse_lock_file(const char *text, struct datadir_lock_state *state)
 int datadir_probe_lock(const char *dir, struct datadir_lock_state *state)
 {
 	char path[DATADIR_PATH_MAX], text[PID_BYTES + FAILURE_BYTES] = "";
+	SCOPED(files_close)
 	int fd = open(datadir_path(path, dir, DATADIR_LOCK), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	struct stat st;
 	int rc = 0;
@@ -155,6 +157,5 @@ int datadir_probe_lock(const char *dir, struct datadir_lock_state *state)
 		state->is_held = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 		parse_lock_file(text, state);
 	}
-	(void)close(fd);
 	return rc;
 }

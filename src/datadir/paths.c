@@ -46,11 +46,10 @@ bool datadir_is_diverged_on(const struct file_ops *files, const char *dir)
 {
 	struct lineage_records records = {0};
 	char path[DATADIR_PATH_MAX];
-	struct buf bytes = {0};
+	SCOPED(buf_free) struct buf bytes = {0};
 	const int rc = lineage_format_read(files, datadir_path(path, dir, DATADIR_LINEAGE), &bytes,
 	                                   &records);
 
-	buf_free(&bytes);
 	return rc == 0 && records.is_diverged;
 }
 
@@ -63,7 +62,7 @@ bool datadir_is_diverged(const char *dir)
  * only the paths for which it returns true count. */
 static bool has_sibling(const char *dir, const char *suffix, bool (*holds)(const char *path))
 {
-	struct buf pattern = {0};
+	SCOPED(buf_free) struct buf pattern = {0};
 	glob_t found = {0};
 	bool exists = false;
 
@@ -74,7 +73,6 @@ static bool has_sibling(const char *dir, const char *suffix, bool (*holds)(const
 	for (size_t i = 0; i < found.gl_pathc; i++)
 		exists |= holds == NULL || holds(found.gl_pathv[i]);
 	globfree(&found);
-	buf_free(&pattern);
 	return exists;
 }
 

@@ -166,7 +166,7 @@ static int store_roster(const struct rewrite *w, struct store *s, struct rfs_err
 	struct fs_op op = {FS_OP_ROSTER_SET, .roster.old_hash = store_get_roster(s).hash};
 	const struct raft_pos pos = {store_applied(s).index + 1, store_applied(s).term};
 	struct fs_result result;
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 	int rc;
 
 	roster_encode(&w->roster, &b);
@@ -174,7 +174,6 @@ static int store_roster(const struct rewrite *w, struct store *s, struct rfs_err
 	op.roster.data_len = (uint32_t)b.len;
 	rc = store_apply(s, pos, &(struct store_cmd){.time_ns = w->recovery->date_ns, .op = &op},
 	                 &result, err);
-	buf_free(&b);
 	return rc == 0 && result.err != 0 ? rfs_err_set(err, result.err,
 	                                                "cannot record the takeover or recovery in "
 	                                                "the node's database: %s",
@@ -213,12 +212,11 @@ static int begin_epoch(struct rewrite *w, struct store *s, struct wal *wal, raft
  * clears the information at startup. */
 static void lift_fence(struct rewrite *w)
 {
-	struct buf written = {0};
+	SCOPED(buf_free) struct buf written = {0};
 
 	split_report_clear_winner(&w->report);
 	(void)split_report_write(w->recovery->files, w->recovery->dir, &w->report, &written,
 	                         &(struct rfs_err){0});
-	buf_free(&written);
 }
 
 int recovery_write(struct store *s, struct wal *wal, const struct recovery *r, struct rfs_err *err)

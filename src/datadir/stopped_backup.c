@@ -40,7 +40,7 @@ static int add_log(struct stopped_backup *b, const struct migration_view *data, 
 static int pass_chunks(const struct stopped_backup *b, struct store *s, struct rfs_err *err)
 {
 	struct store_snapshot *snapshot;
-	struct buf chunk = {0};
+	SCOPED(buf_free) struct buf chunk = {0};
 	int rc = store_snapshot_open(s, 0, &snapshot, err);
 
 	if (rc != 0)
@@ -50,7 +50,6 @@ static int pass_chunks(const struct stopped_backup *b, struct store *s, struct r
 	while (rc == 0 && (rc = store_snapshot_next(snapshot, &chunk, err)) == 1)
 		rc = b->on_chunk(b->ctx, chunk.data, chunk.len, err);
 	store_snapshot_close(snapshot);
-	buf_free(&chunk);
 	return rc;
 }
 

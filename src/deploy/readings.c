@@ -39,11 +39,10 @@ static const char *part_below_source(const struct deploy *d, const char *path)
 		return NULL;
 	for (const char *slash = strchr(path, '/'); slash != NULL && slash[1] != '\0';
 	     slash = strchr(slash + 1, '/')) {
-		char *dir = mem_strndup(path, (size_t)(slash - path));
+		SCOPED(mem_free_text) char *dir = mem_strndup(path, (size_t)(slash - path));
 
 		if (stat(dir, &st) == 0 && st.st_dev == source.st_dev && st.st_ino == source.st_ino)
 			below = slash + 1;
-		free(dir);
 	}
 	return below;
 }
@@ -63,11 +62,9 @@ static const char *part_behind(const char *path, const char *dir)
  * site/x. */
 static bool repeats_own_path(const struct deploy *d)
 {
-	char *inner = mem_printf("%s/%s", d->x->path, d->x->path);
-	const bool exists = access(inner, F_OK) == 0;
+	SCOPED(mem_free_text) char *inner = mem_printf("%s/%s", d->x->path, d->x->path);
 
-	free(inner);
-	return exists;
+	return access(inner, F_OK) == 0;
 }
 
 /* Returns `path` with its longest existing directory prefix resolved by realpath(3), or NULL if no prefix exists. The
@@ -109,14 +106,13 @@ static void add_reading(struct deploy *d, char *text, bool is_sure)
  * `path`, with each "[" escaped, as another possible meaning of the --exclude pattern. */
 static void add_literal(struct deploy *d, const char *prefix, const char *path)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (strchr(path, '[') == NULL)
 		return;
 	for (; *path != '\0'; path++)
 		buf_printf(&text, "%c%s", *path, *path == '[' ? "[]" : "");
 	add_reading(d, mem_printf("%s%s", prefix, (const char *)text.data), false);
-	buf_free(&text);
 }
 
 /* Record "/`path`", a pattern anchored at the deployed directory, as another possible meaning of the --exclude pattern.
@@ -230,19 +226,18 @@ static bool try_name(struct deploy *d, struct fs_str key, bool is_dir)
 
 static int try_target(struct deploy *d, const char *dir, uint64_t ino, unsigned depth)
 {
-	struct dir_list list = {0};
+	SCOPED(dir_list_free) struct dir_list list = {0};
 	int rc = depth <= DEPLOY_DEPTH_MAX ? cluster_list_dir(d->cluster, ino, &list) : 0;
 
 	for (size_t i = 0; rc == 0 && i < list.n; i++) {
 		const struct dir_entry *e = &list.at[i];
+		SCOPED(mem_free_text)
 		char *key = mem_printf("%s%s%s", dir, depth > 0 ? "/" : "", e->name);
 
 		deploy_list_next_ahead(d, dir, &list, i);
 		if (!try_name(d, fs_str_of(key), S_ISDIR(e->attr.mode)) && S_ISDIR(e->attr.mode))
 			rc = try_target(d, key, e->attr.ino, depth + 1);
-		free(key);
 	}
-	dir_list_free(&list);
 	return rc == -EACCES || cluster_is_gone(d->cluster, rc) ? 0 : rc;
 }
 

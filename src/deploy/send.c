@@ -181,15 +181,13 @@ static size_t put_change(struct sending *s, size_t i)
 
 static int stage_plan(struct sending *s)
 {
-	char *key = mem_printf("%s/plan", s->d->top->key);
-	const int rc = cluster_stage(
+	SCOPED(mem_free_text) char *key = mem_printf("%s/plan", s->d->top->key);
+
+	return cluster_stage(
 	        s->d->cluster,
 	        (struct file_step){FILE_STEP_PUT, fs_str_of(key), .mode = S_IFREG,
 	                           .data = {(const char *)s->steps.data, (uint32_t)s->steps.len}},
 	        &s->staged_plan);
-
-	free(key);
-	return rc;
 }
 
 static int send_plan(struct sending *s)

@@ -43,7 +43,7 @@ static int add_old_name(struct deploy *d, struct tree_name *dir, const struct di
 
 static int list_target_dir(struct deploy *d, struct tree_name *dir)
 {
-	struct dir_list list = {0};
+	SCOPED(dir_list_free) struct dir_list list = {0};
 	int rc, status;
 
 	/* Check for read access here. Without read access, the nodes would return an incomplete listing instead of an
@@ -60,7 +60,6 @@ static int list_target_dir(struct deploy *d, struct tree_name *dir)
 		deploy_list_next_ahead(d, dir->key, &list, i);
 		status = add_old_name(d, dir, &list.at[i]);
 	}
-	dir_list_free(&list);
 	return status;
 }
 

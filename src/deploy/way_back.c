@@ -136,7 +136,7 @@ static int read_unchanged(struct deploy *d, struct deploy *back, struct tree_nam
                           const struct tree_name *wanted, const struct tree_name *old)
 {
 	size_t n_missing = wanted != NULL ? HASH_COUNT(wanted->children) : 0;
-	struct dir_list list = {0};
+	SCOPED(dir_list_free) struct dir_list list = {0};
 	int rc = cluster_list_dir(d->cluster, dir->file->attr.ino, &list);
 
 	for (size_t i = 0; rc == 0 && i < list.n; i++) {
@@ -164,7 +164,6 @@ static int read_unchanged(struct deploy *d, struct deploy *back, struct tree_nam
 		else if (trees_is_dir(name))
 			rc = read_unchanged(d, back, name, made, before);
 	}
-	dir_list_free(&list);
 	return rc == 0 && n_missing > 0 ? RFS_EPRECONDITION : rc;
 }
 

@@ -63,7 +63,7 @@ int history_set_limits(struct cluster *cluster, const struct history_limits *lim
 {
 	const struct fs_op op = {FS_OP_PAST_SET, .settings = {.keep_s = limits->keep_s,
 	                                                      .bytes_max = limits->bytes_max}};
-	struct buf loss = {0};
+	SCOPED(buf_free) struct buf loss = {0};
 	struct past_status st;
 	int rc = cluster_history_status(cluster, &st);
 
@@ -76,7 +76,6 @@ int history_set_limits(struct cluster *cluster, const struct history_limits *lim
 	if (loss.len > 0)
 		rc = dialog_confirm(dialog, f, "history:%.*s", (int)loss.len,
 		                    (const char *)loss.data);
-	buf_free(&loss);
 	if (rc == 0 && (rc = cluster_ask(cluster, &op, result)) != 0)
 		return cluster_explain_history(cluster, "history", rc, true, f);
 	return rc;

@@ -51,7 +51,7 @@ static bool is_zone(const struct access_table *t, uint64_t ino)
 static int add_children(struct cluster *cluster, const struct access_table *t, uint64_t ino,
                         struct member **all)
 {
-	struct dir_list dir = {0};
+	SCOPED(dir_list_free) struct dir_list dir = {0};
 	int rc = cluster_list_dir(cluster, ino, &dir);
 
 	for (size_t i = 0; rc == 0 && i < dir.n; i++) {
@@ -60,7 +60,6 @@ static int add_children(struct cluster *cluster, const struct access_table *t, u
 		if (HASH_COUNT(*all) > ACCESS_NEW_ZONE_INODES_MAX)
 			rc = -E2BIG;
 	}
-	dir_list_free(&dir);
 	return rc;
 }
 

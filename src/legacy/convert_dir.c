@@ -169,7 +169,7 @@ static int copy_entries(struct wal *from, struct wal *to, raft_index last,
                         const struct old_state *state, struct rfs_err *err)
 {
 	uint32_t version = state->version;
-	struct buf bytes = {0};
+	SCOPED(buf_free) struct buf bytes = {0};
 	uint64_t queued = 0;
 	int rc = 0;
 
@@ -188,7 +188,6 @@ static int copy_entries(struct wal *from, struct wal *to, raft_index last,
 			rc = wal_write_queue(to, err);
 		}
 	}
-	buf_free(&bytes);
 	return rc == 0 ? wal_write_queue(to, err) : rc;
 }
 
@@ -291,7 +290,7 @@ static bool has_checksum(const struct buf *text)
 /* Copy the file `peers`, and append the checksum line that the first release did not write. */
 static int convert_peers(const char *dir, const struct convert_target *to, struct rfs_err *err)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = read_peers(dir, &text, err);
 
 	if (rc == 1 && !has_checksum(&text))
@@ -299,7 +298,6 @@ static int convert_peers(const char *dir, const struct convert_target *to, struc
 	if (rc == 1)
 		rc = file_replace(&file_ops_posix, to->dir, to->incarnations, text.data, text.len,
 		                  err);
-	buf_free(&text);
 	return rc;
 }
 
@@ -374,7 +372,7 @@ static int find_log_writer(const char *dir, struct rfs_err *err)
 
 static int find_peers_writer(const char *dir, struct rfs_err *err)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	char founders[PATH_MAX];
 	int rc = read_peers(dir, &text, err);
 
@@ -382,7 +380,6 @@ static int find_peers_writer(const char *dir, struct rfs_err *err)
 	if (rc == 1)
 		rc = has_checksum(&text) || access(founders, F_OK) == 0 ? WRITER_LATER_RELEASE
 		                                                        : WRITER_FIRST_RELEASE;
-	buf_free(&text);
 	return rc;
 }
 

@@ -101,7 +101,7 @@ static const char *remove_tree_name(struct store *s, const struct store_walk *w,
 /* If `op` deletes a directory recursively, remove everything in the directory now, and leave it empty. */
 static void empty_tree(struct store *s, const struct fs_op *op)
 {
-	struct buf dirs = {0};
+	SCOPED(buf_free) struct buf dirs = {0};
 	struct store_inode top;
 
 	if ((op->flags & FS_F_RECURSIVE) == 0 || store_path_load(s, op->path, &top) != 0 ||
@@ -116,7 +116,6 @@ static void empty_tree(struct store *s, const struct fs_op *op)
 		dirs.len -= 8;
 		(void)store_each_record(s, &names, remove_tree_name, &dirs);
 	}
-	buf_free(&dirs);
 	top.entries = 0;
 	store_inode_save(s, &top);
 }

@@ -15,7 +15,7 @@
 
 static int leave_groups(const struct merge *m)
 {
-	struct buf changes = {0};
+	SCOPED(buf_free) struct buf changes = {0};
 	int rc = 0;
 
 	for (size_t i = 0; i < m->n_access; i++) {
@@ -31,7 +31,6 @@ static int leave_groups(const struct merge *m)
 		               &(struct fs_op){FS_OP_GROUPS_SET,
 		                               .groups = {changes.data, (uint32_t)changes.len}},
 		               NULL);
-	buf_free(&changes);
 	return rc;
 }
 
@@ -113,7 +112,7 @@ static int rename_ruled_dir(const struct merge *m, const struct tree_step *step)
 static int remove_or_rename(const struct merge *m, const struct tree_step *step)
 {
 	const struct tree_file *f = step->name->file;
-	struct buf bytes = {0};
+	SCOPED(buf_free) struct buf bytes = {0};
 	struct fs_result res;
 	int rc;
 
@@ -126,7 +125,6 @@ static int remove_or_rename(const struct merge *m, const struct tree_step *step)
 	rc = merge_ask(&m->cluster,
 	               &(struct fs_op){FS_OP_RESTORE, .txn = {bytes.data, (uint32_t)bytes.len}},
 	               &res);
-	buf_free(&bytes);
 	if (rc == 0)
 		merge_file(f)->version = res.index;
 	return rc == -EBUSY && step->kind == RESTORE_RENAME && step->name->match != NULL

@@ -15,7 +15,7 @@ struct file_state {
 static int hash_xattrs(struct file_state f, uint64_t *hash)
 {
 	struct fs_op get = {FS_OP_GETXATTR, .ino = f.attr->ino, .at = f.at};
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 	struct fs_result res;
 	int rc = merge_list_xattrs(f.side, f.at, f.attr->ino, &names);
 
@@ -26,7 +26,6 @@ static int hash_xattrs(struct file_state f, uint64_t *hash)
 			        res.data, res.data_len,
 			        XXH3_64bits(get.xattr.name.p, get.xattr.name.len));
 	}
-	buf_free(&names);
 	return rc;
 }
 
@@ -152,7 +151,7 @@ int merge_is_old_name(const struct merge *m, const struct tree_name *c)
 static int is_old_key(const struct merge *m, const struct tree_name *c)
 {
 	struct etcd_result result;
-	struct buf steps = {0};
+	SCOPED(buf_free) struct buf steps = {0};
 	struct fs_result res;
 	struct etcd_key key;
 	struct reader r;
@@ -165,7 +164,6 @@ static int is_old_key(const struct merge *m, const struct tree_name *c)
 	               &(struct fs_op){FS_OP_ETCD_READ, FS_F_ANY_KEY,
 	                               .etcd = {steps.data, (uint32_t)steps.len}},
 	               &res);
-	buf_free(&steps);
 	if (rc != 0)
 		return rc;
 	r = reader_of(res.data, res.data_len);

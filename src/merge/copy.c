@@ -58,7 +58,7 @@ int merge_copy_attributes(const struct merge *m, const struct tree_file *f)
 	                   .attr = {a->mode & 07777, a->uid, a->gid,
 	                            SET_RIGHTS | FS_SET_ATIME | FS_SET_MTIME,
 	                            .atime_ns = a->atime_ns, .mtime_ns = a->mtime_ns}};
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 	int rc;
 
 	if (S_ISLNK(a->mode))
@@ -68,7 +68,6 @@ int merge_copy_attributes(const struct merge *m, const struct tree_file *f)
 		rc = merge_list_xattrs(&m->cluster, 0, op.ino, &names);
 	for (size_t i = 0; rc == 0 && i < names.len; i += strlen((char *)names.data + i) + 1)
 		rc = copy_xattr(m, f, fs_str_of((char *)names.data + i));
-	buf_free(&names);
 	return rc;
 }
 
@@ -139,7 +138,7 @@ static int send_etcd_put(const struct merge *m, const struct tree_file *f, struc
 {
 	const struct fs_attr *a = source_of(f);
 	struct etcd_result result;
-	struct buf steps = {0};
+	SCOPED(buf_free) struct buf steps = {0};
 	struct fs_result res;
 	struct reader r;
 	int rc;
@@ -154,7 +153,6 @@ static int send_etcd_put(const struct merge *m, const struct tree_file *f, struc
 	                               .etcd = {steps.data, (uint32_t)steps.len, a->uid, a->gid,
 	                                        a->mode & 0666}},
 	               &res);
-	buf_free(&steps);
 	if (rc != 0)
 		return rc;
 	r = reader_of(res.data, res.data_len);
@@ -166,7 +164,7 @@ static int put_etcd_key(const struct merge *m, const struct tree_file *f, struct
 	char text[KEY_TABLE_PATH_BYTES_MAX];
 	const struct fs_str in_table =
 	        key_table_path(etcd_path_of(key.key), etcd_spelling_of(key.key), text);
-	struct buf value = {0};
+	SCOPED(buf_free) struct buf value = {0};
 	struct fs_result res;
 	int rc = 0;
 
@@ -174,7 +172,6 @@ static int put_etcd_key(const struct merge *m, const struct tree_file *f, struct
 		buf_put(&value, res.data, res.data_len);
 	if (rc == 0)
 		rc = send_etcd_put(m, f, key, fs_str_of_buf(&value));
-	buf_free(&value);
 	if (rc == 0 &&
 	    (rc = obtain_inode(m, f, &(struct fs_op){FS_OP_RESOLVE, .path = in_table})) == -ENOENT)
 		rc = obtain_inode(m, f, &(struct fs_op){FS_OP_RESOLVE, .path = key.key});
@@ -289,7 +286,7 @@ int merge_copy_file(const struct merge *m, const struct tree_name *name)
 	const struct tree_file *f = name->file;
 	const struct fs_attr *a = source_of(f);
 	const uint64_t dir = merge_file(name->parent->file)->ino;
-	struct buf key = {0};
+	SCOPED(buf_free) struct buf key = {0};
 	enum etcd_dialect dialect;
 	int rc;
 
@@ -306,6 +303,5 @@ int merge_copy_file(const struct merge *m, const struct tree_name *name)
 	else if (rc ==
 	         0) /* FS_OP_PUT would recreate a directory that was just renamed or removed */
 		rc = create_inode(m, f, dir, fs_str_of(name->text));
-	buf_free(&key);
 	return rc;
 }

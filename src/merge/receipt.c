@@ -197,7 +197,7 @@ static int read_attribute(struct merge *m, const char *name)
 
 int merge_read_receipts(struct merge *m)
 {
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 	struct fs_result res;
 	int rc = merge_ask(&m->cluster, &(struct fs_op){FS_OP_LISTXATTR, .ino = FS_ROOT_INO}, &res);
 
@@ -208,7 +208,6 @@ int merge_read_receipts(struct merge *m)
 	for (size_t i = 0; rc == 0 && i < names.len; i += strlen((char *)names.data + i) + 1)
 		if (text_has_prefix((char *)names.data + i, MERGE_RECEIPT_PREFIX))
 			rc = read_attribute(m, (char *)names.data + i);
-	buf_free(&names);
 	return rc;
 }
 
@@ -250,7 +249,7 @@ static void put_successors(struct buf *value, struct tree_name *root)
 
 int merge_write_pending(const struct merge *m)
 {
-	struct buf value = {0};
+	SCOPED(buf_free) struct buf value = {0};
 	int rc = 0;
 
 	buf_put_u64(&value, m->epoch);
@@ -260,7 +259,6 @@ int merge_write_pending(const struct merge *m)
 	put_successors(&value, m->sides.wanted.root);
 	if (m->fit == MERGE_FITS && m->trees.n_steps > 0)
 		rc = set_attribute(m, PENDING_NAME, value.data, value.len);
-	buf_free(&value);
 	return rc == -ENOSPC ? 0 : rc;
 }
 
@@ -345,13 +343,12 @@ bool merge_needs_receipt(const struct merge *m)
 int merge_write_receipt(const struct merge *m, const struct merge *merged)
 {
 	char name[NAME_BYTES];
-	struct buf value = {0};
+	SCOPED(buf_free) struct buf value = {0};
 	int rc;
 
 	(void)snprintf(name, sizeof(name), MERGE_RECEIPT_PREFIX "%" PRIu64, m->epoch);
 	put_receipt(&value, m, merged);
 	if ((rc = set_attribute(m, name, value.data, value.len)) == -ENOSPC)
 		rc = set_attribute(m, name, value.data, HEAD_BYTES);
-	buf_free(&value);
 	return rc;
 }

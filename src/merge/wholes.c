@@ -41,13 +41,12 @@ static void mark_repositories(struct tree_name *root)
 static int is_synced(const struct merge *m, const struct tree_name *dir)
 {
 	const struct fs_str suffix = FS_STR(REPORT_SUFFIX);
-	char *path = mem_printf(SYNC_BOARDS "/%s", dir->key);
+	SCOPED(mem_free_text) char *path = mem_printf(SYNC_BOARDS "/%s", dir->key);
 	struct fs_result res;
 	struct fs_dirent d;
 	int rc = merge_ask(&m->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
 	                   &res);
 
-	free(path);
 	if (rc == 0)
 		rc = merge_ask(&m->cluster,
 		               &(struct fs_op){FS_OP_READDIR, FS_F_NAMES, res.attr.ino,

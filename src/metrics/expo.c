@@ -20,7 +20,7 @@ void expo_sample(struct buf *b, const char *name, const char *labels, uint64_t v
 
 void expo_put_label(struct buf *labels, const char *name, const char *value)
 {
-	struct buf shown = {};
+	SCOPED(buf_free) struct buf shown = {};
 
 	/* Prometheus rejects all metrics of a node if one label is not valid UTF-8. */
 	text_put_printable(&shown, value, strlen(value));
@@ -31,7 +31,6 @@ void expo_put_label(struct buf *labels, const char *name, const char *value)
 		buf_put_u8(labels, shown.data[i]);
 	}
 	buf_printf(labels, "\"");
-	buf_free(&shown);
 }
 
 void expo_counter(struct buf *b, const char *name, const char *help, uint64_t value)

@@ -93,13 +93,10 @@ bool access_exceeds_levels(const struct access_table *t, const struct access_dir
 bool access_exceeds_dir(const struct access_table *t, const struct access_dir *dir,
                         const struct access_dir *other)
 {
-	struct buf levels = {0};
-	bool exceeds;
+	SCOPED(buf_free) struct buf levels = {0};
 
 	access_levels_put(&levels, other);
-	exceeds = access_exceeds_levels(t, dir, fs_str_of_buf(&levels));
-	buf_free(&levels);
-	return exceeds;
+	return access_exceeds_levels(t, dir, fs_str_of_buf(&levels));
 }
 
 bool access_closes(const struct access_table *t, const struct access_dir *dir,

@@ -30,7 +30,7 @@ void file_step_put(struct buf *b, const struct file_step *step)
 {
 	const enum file_step_kind kind =
 	        step->xattrs.len > 0 ? FILE_STEP_PUT_WITH_XATTRS : step->kind;
-	struct buf data = {0};
+	SCOPED(buf_free) struct buf data = {0};
 
 	buf_put_varint(&data, step->mode);
 	buf_put_varint(&data, step->uid);
@@ -43,7 +43,6 @@ void file_step_put(struct buf *b, const struct file_step *step)
 	buf_put(&data, step->data.p, step->data.len);
 	fs_txn_put(b, &(struct fs_txn_step){(enum fs_txn_kind)kind, step->key, step->depth,
 	                                    data.data, (uint32_t)data.len});
-	buf_free(&data);
 }
 
 bool file_step_fits(const struct buf *b, size_t n, const struct file_step *step)

@@ -3,7 +3,7 @@
 
 void restore_step_put(struct buf *b, const struct restore_step *step)
 {
-	struct buf data = {0};
+	SCOPED(buf_free) struct buf data = {0};
 
 	buf_put_varint(&data, step->ino);
 	buf_put_varint(&data, step->point);
@@ -12,7 +12,6 @@ void restore_step_put(struct buf *b, const struct restore_step *step)
 	buf_put(&data, step->from.p, step->from.len);
 	fs_txn_put(b, &(struct fs_txn_step){(enum fs_txn_kind)step->kind, step->key, step->version,
 	                                    data.data, (uint32_t)data.len});
-	buf_free(&data);
 }
 
 bool restore_step_next(struct reader *r, struct restore_step *step)

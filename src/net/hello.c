@@ -74,7 +74,7 @@ static void hello_send(struct net_conn *c)
 	const struct versions own = own_versions(c->self, &c->self->hello);
 	struct wire_hello h = c->self->hello;
 	const struct roster *roster = tls_managed_roster(c->self->tls);
-	struct buf introductions = {0};
+	SCOPED(buf_free) struct buf introductions = {0};
 	struct utsname host;
 
 	if (roster != NULL && dials_as_node(&h))
@@ -95,7 +95,6 @@ static void hello_send(struct net_conn *c)
 		wire_put(&c->out, FRAME_SPLIT, c->self->split);
 	else
 		wire_put(&c->out, FRAME_HELLO, &h);
-	buf_free(&introductions);
 	if (c->tls != NULL && !c->only_announces)
 		put_first_requests(c);
 	conn_write_out(c);

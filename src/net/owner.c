@@ -98,6 +98,7 @@ static int query_sock_diag(const struct end *from, const struct end *to, struct 
 		char bytes[4096];
 	} answer;
 	const struct inet_diag_msg *m = NLMSG_DATA(&answer.head);
+	SCOPED(files_close)
 	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
 	ssize_t n;
 	int rc = 0;
@@ -117,7 +118,6 @@ static int query_sock_diag(const struct end *from, const struct end *to, struct 
 		*out = (struct owner){m->idiag_uid, m->idiag_inode};
 	if (rc == 0)
 		has_sock_diag = true;
-	(void)close(fd);
 	return rc;
 }
 

@@ -63,7 +63,7 @@ static void reject_first_bytes(struct net_conn *c, const struct rfs_err *err)
 /* Pass a frame through the pacer to the handler. Returns false if the pacer has consumed it. */
 static bool deliver_frame(struct net_conn *c, struct frame f, struct rfs_err *err)
 {
-	struct buf whole = {0};
+	SCOPED(buf_free) struct buf whole = {0};
 	const int rc =
 	        c->paces ? pacer_receive(&c->pacer, &f, &whole, &c->paced, uv_now(c->loop), err)
 	                 : 1;
@@ -72,7 +72,6 @@ static bool deliver_frame(struct net_conn *c, struct frame f, struct rfs_err *er
 		conn_fail(c, rc, "%s", err->msg);
 	else if (rc > 0)
 		c->handler->on_frame(c, &f);
-	buf_free(&whole);
 	return rc > 0;
 }
 

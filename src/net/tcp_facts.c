@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "../base/files.h"
 
 /* A receiver may delay its ACKs by up to 200 ms, which inflates TCP's mean round-trip time. So if the mean is below
  * DELAYED_ACK_US, tcp_get_facts() reports the minimum round-trip time instead of the mean. */
@@ -48,15 +49,13 @@ void tcp_get_facts(int fd, struct link_facts *facts)
 
 bool tcp_probes_mtu(void)
 {
+	SCOPED(files_close)
 	const int fd = open("/proc/sys/net/ipv4/tcp_mtu_probing", O_RDONLY | O_CLOEXEC);
 	char digit;
-	bool probes;
 
 	if (fd < 0)
 		return false;
-	probes = read(fd, &digit, 1) == 1 && digit != '0';
-	(void)close(fd);
-	return probes;
+	return read(fd, &digit, 1) == 1 && digit != '0';
 }
 
 bool tcp_waits_for_link(int fd)

@@ -55,11 +55,10 @@ static void put_cluster(const struct wire_status *st, const struct fact_output *
 
 static void put_mounts(const struct node *n, struct buf *b)
 {
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 
 	replica_put_mounts(n->replica, &list);
 	facts_put_mount_metrics(b, &list);
-	buf_free(&list);
 }
 
 /* The metrics with a sample for each other node. Only a leader has the last three. */

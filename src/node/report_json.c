@@ -183,7 +183,7 @@ static json_t *backups(const struct survey *s)
 	const struct survey_node *newest = backup_status_newest(s);
 	json_t *o, *failing = json_array(), *findings = json_array();
 	bool is_enabled = false;
-	struct buf why = {0};
+	SCOPED(buf_free) struct buf why = {0};
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (!n->reachable || n->hidden)
@@ -199,7 +199,6 @@ static json_t *backups(const struct survey *s)
 				(void)json_array_append_new(failing, integer(n->at.id));
 		}
 	}
-	buf_free(&why);
 	o = json_pack("{s:b, s:b, s:o, s:o}", "enabled", is_enabled, "recent",
 	              backup_status_is_recent(s), "failing", failing, "findings", findings);
 	if (newest != NULL) {

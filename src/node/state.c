@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include "../base/check.h"
 #include "../base/clock.h"
+#include "../base/files.h"
 #include "../net/revocation.h"
 #include "../replica/refusal.h"
 
@@ -47,12 +48,11 @@ bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)
 void node_commit_btrfs(void *node)
 {
 	const struct node *n = node;
-	const int fd = open(n->dir.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	SCOPED(files_close) const int fd = open(n->dir.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd < 0)
 		return;
 	(void)syncfs(fd);
-	(void)close(fd);
 }
 
 void node_mark_conn_dirty(struct node_conn *c)

@@ -53,7 +53,7 @@ void replica_take_mount_report(struct replica *r, struct replica_client *c,
 static void send_mounts(struct replica *r, struct replica_client *c, uint64_t request)
 {
 	struct wire_admin_reply reply = {.id = request};
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 
 	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL,
 	                     client_has_right(c, FS_RIGHT_ADMIN) ? NULL : host_of(r, c),
@@ -61,7 +61,6 @@ static void send_mounts(struct replica *r, struct replica_client *c, uint64_t re
 	reply.roster = list.data;
 	reply.roster_len = (uint32_t)list.len;
 	client_send(c, &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &reply});
-	buf_free(&list);
 }
 
 /* If `ask` removes a member with data, and leaves only one voter with data, returns that voter. Otherwise returns 0. */

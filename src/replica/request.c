@@ -504,7 +504,7 @@ static void answer_about_writers(struct replica *r, struct replica_client *c,
 	        .caller = client_caller(c),
 	        .may_change = client_has_right(c, FS_RIGHT_CHANGE),
 	};
-	struct buf out = {0};
+	SCOPED(buf_free) struct buf out = {0};
 	int rc;
 
 	if (!core_is_up_to_date(r->core))
@@ -518,7 +518,6 @@ static void answer_about_writers(struct replica *r, struct replica_client *c,
 		              &(struct fs_result){.value = core_applied(r->core),
 		                                  .data = out.data,
 		                                  .data_len = (uint32_t)out.len});
-	buf_free(&out);
 }
 
 static void handle_request(struct replica *r, struct replica_client *c,

@@ -171,15 +171,11 @@ bool roster_is_newer(const struct roster *r, uint64_t generation, uint64_t versi
 
 bool roster_equal(const struct roster *a, const struct roster *b)
 {
-	struct buf x = {0}, y = {0};
-	bool same;
+	SCOPED(buf_free) struct buf x = {0}, y = {0};
 
 	roster_encode(a, &x);
 	roster_encode(b, &y);
-	same = x.len == y.len && (x.len == 0 || memcmp(x.data, y.data, x.len) == 0);
-	buf_free(&x);
-	buf_free(&y);
-	return same;
+	return x.len == y.len && (x.len == 0 || memcmp(x.data, y.data, x.len) == 0);
 }
 
 struct roster_host *roster_find_key(const struct roster *r, const char *key)
@@ -288,7 +284,7 @@ bool roster_text_names_node(const char *text, uint64_t node_id, const char *name
 
 int roster_check_node_named(const struct roster *r, const char *text, struct rfs_err *err)
 {
-	struct buf nodes = {0};
+	SCOPED(buf_free) struct buf nodes = {0};
 	bool is_found = false;
 
 	buf_printf(&nodes, "The nodes are");
@@ -303,7 +299,6 @@ int roster_check_node_named(const struct roster *r, const char *text, struct rfs
 		        err, -ENOENT,
 		        "there is no node %.64s; if it was removed earlier, omit --replace. %s",
 		        text, (const char *)nodes.data);
-	buf_free(&nodes);
 	return is_found ? 0 : -ENOENT;
 }
 

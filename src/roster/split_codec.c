@@ -75,15 +75,11 @@ void split_record_encode(const struct split_record *r, struct buf *out)
 
 bool split_record_equal(const struct split_record *a, const struct split_record *b)
 {
-	struct buf x = {0}, y = {0};
-	bool is_equal;
+	SCOPED(buf_free) struct buf x = {0}, y = {0};
 
 	split_record_encode(a, &x);
 	split_record_encode(b, &y);
-	is_equal = x.len == y.len && (x.len == 0 || memcmp(x.data, y.data, x.len) == 0);
-	buf_free(&x);
-	buf_free(&y);
-	return is_equal;
+	return x.len == y.len && (x.len == 0 || memcmp(x.data, y.data, x.len) == 0);
 }
 
 static bool are_valid_nodes(const struct split_node *nodes, size_t n)

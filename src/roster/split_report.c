@@ -8,7 +8,7 @@
 #include "../base/minmax.h"
 
 static_assert(SPLIT_KEY_BYTES == ROSTER_KEY_BYTES,
-               "a split must store keys of the same size as the roster");
+              "a split must store keys of the same size as the roster");
 
 struct split_node split_describe_node(raft_id id, uint64_t incarnation, const char *address,
                                       const struct roster *roster)

@@ -76,7 +76,7 @@ static int send_requests(struct cluster *c, const struct wire_split_status *spli
 int split_close(struct cluster *c, const struct dialog *d, const struct wire_admin *lost,
                 bool discards, struct wire_split_status *split, struct failure *f)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = 0;
 
 	rfs_check(lost->kind == WIRE_ADMIN_SPLIT_LOST);
@@ -90,7 +90,6 @@ int split_close(struct cluster *c, const struct dialog *d, const struct wire_adm
 		                    "closing the split declares the following nodes lost, and "
 		                    "abandons their data: %s",
 		                    (const char *)text.data);
-	buf_free(&text);
 	if (rc == 0)
 		rc = send_requests(c, split, lost, f);
 	return rc == 0 ? split_fetch(c, split, f) : rc;

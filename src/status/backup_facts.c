@@ -28,7 +28,7 @@ static struct fact_value date_unless_future(const struct wire_status *st, uint64
 static void put_copy(const struct fact_output *out, const struct wire_status *st)
 {
 	const struct wire_copy_report *r = &st->backup.copy;
-	struct buf why = {0};
+	SCOPED(buf_free) struct buf why = {0};
 	const bool fails = backup_status_finds(st, BACKUP_COPY_FAILS, &why);
 	const struct fact facts[] = {
 	        {.ctl = "backup.copy", .is_null = true},
@@ -54,7 +54,6 @@ static void put_copy(const struct fact_output *out, const struct wire_status *st
 	FACTS_PUT(out, facts);
 	if (r->enabled_s != 0)
 		FACTS_PUT(out, details);
-	buf_free(&why);
 }
 
 void facts_of_backups(const struct fact_output *out, const struct wire_status *st)

@@ -35,7 +35,7 @@ void facts_of_site(const struct fact_output *out, const struct survey *s, raft_i
 {
 	const struct wire_member *m = survey_member_of(view_members(s), id);
 	const struct standby_age age = standbys_age_of(s, id);
-	struct buf words = {0};
+	SCOPED(buf_free) struct buf words = {0};
 
 	standbys_put_age(age, &words);
 	const struct fact facts[] = {
@@ -52,7 +52,6 @@ void facts_of_site(const struct fact_output *out, const struct survey *s, raft_i
 	};
 
 	FACTS_PUT(out, facts);
-	buf_free(&words);
 }
 
 void facts_put_standby_metrics(struct buf *text, const struct survey *s)

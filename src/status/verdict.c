@@ -11,12 +11,11 @@
 
 void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
 {
-	struct buf safe = {0};
+	SCOPED(buf_free) struct buf safe = {0};
 
 	text_put_printable(&safe, text->data, text->len);
 	(void)json_array_append_new(v->warnings, json_stringn((const char *)safe.data, safe.len));
 	v->needs_doctor |= is_fault;
-	buf_free(&safe);
 	buf_free(text);
 }
 
@@ -222,11 +221,10 @@ void verdict_put_text(const struct verdict *v, struct buf *out)
 
 void verdict_print(const struct verdict *v)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	verdict_put_text(v, &text);
 	(void)fwrite(text.data, 1, text.len, stdout);
-	buf_free(&text);
 }
 
 /* ---- as status values (fact.h), for JSON and the metrics ---- */
@@ -292,7 +290,7 @@ void verdict_put_facts(const struct verdict *v, const struct fact_output *out)
 	const struct tolerance *t = &v->tolerance;
 	json_t *links = out->target == FACTS_FOR_CTL ? list_poor_links(out, v->survey) : NULL;
 	json_t *of_cluster = list_cluster_warnings(v);
-	struct buf sentence = {0};
+	SCOPED(buf_free) struct buf sentence = {0};
 
 	tolerance_describe(t, &sentence);
 	const struct fact facts[] = {
@@ -311,7 +309,6 @@ void verdict_put_facts(const struct verdict *v, const struct fact_output *out)
 
 	put_counts(out, t);
 	FACTS_PUT(out, facts);
-	buf_free(&sentence);
 	json_decref(of_cluster);
 	json_decref(links);
 }

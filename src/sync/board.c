@@ -160,7 +160,7 @@ static int resolve_hosts(struct cluster *c, const char *key, struct sync_host **
  * Running hosts are added first, so that old reports of hosts that are down cannot use up that limit. */
 static int list_all_hosts(struct cluster *c, uint64_t dir, struct sync_board *b)
 {
-	struct buf entries = {0};
+	SCOPED(buf_free) struct buf entries = {0};
 	int rc = sync_list(c, dir, ACCESS_READ, &entries);
 	struct reader r = reader_of(entries.data, entries.len);
 	char host[SYNC_NAME_BYTES];
@@ -179,7 +179,6 @@ static int list_all_hosts(struct cluster *c, uint64_t dir, struct sync_board *b)
 		else
 			b->n_unread++;
 	}
-	buf_free(&entries);
 	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
 }
 

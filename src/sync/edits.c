@@ -136,7 +136,7 @@ static enum openness find_open_file(struct sync_edits *d)
 {
 	struct sync_burst *b = &d->burst;
 	enum openness found = FILES_CLOSED;
-	struct buf pairs = {0};
+	SCOPED(buf_free) struct buf pairs = {0};
 	struct reader answers = {0};
 	struct fs_op op = {.kind = FS_OP_IN_USE};
 	int rc = 0;
@@ -166,7 +166,6 @@ static enum openness find_open_file(struct sync_edits *d)
 		if (b->first_index <= closed_index && closed_index <= b->progress_index)
 			b->progress_ms = b->last_ms;
 	}
-	buf_free(&pairs);
 	return sync_is_outage(rc) ? FILE_FILLING : found;
 }
 

@@ -22,7 +22,7 @@ static void put_shortlist_without(struct buf *steps, const char *key,
                                   size_t n)
 {
 	struct sync_shortlist list = {0};
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	for (size_t i = 0; i < old->n; i++)
 		if (old->at[i].is_needed && !is_among(old->at[i].name, hosts, n))
@@ -33,16 +33,14 @@ static void put_shortlist_without(struct buf *steps, const char *key,
 	sync_board_put_step(steps, key, "", SYNC_SHORTLIST,
 	                    (struct fs_txn_step){FS_TXN_SET, .data = text.data,
 	                                         .data_len = (uint32_t)text.len});
-	buf_free(&text);
 	sync_shortlist_free(&list);
 }
 
 int sync_forget_hosts(struct cluster *c, const char *key, const struct sync_board *b,
                       struct sync_host *const *hosts, size_t n)
 {
-	struct buf steps = {0};
+	SCOPED(buf_free) struct buf steps = {0};
 	bool is_needed = false;
-	int rc;
 
 	rfs_check(n <= SYNC_FORGET_MAX);
 	for (size_t i = 0; i < n; i++) {
@@ -58,10 +56,8 @@ int sync_forget_hosts(struct cluster *c, const char *key, const struct sync_boar
 		if (hosts[i]->file.ino != 0)
 			sync_board_put_step(&steps, key, hosts[i]->name, SYNC_REPORT,
 			                    (struct fs_txn_step){.kind = FS_TXN_DELETE});
-	rc = cluster_ask(c, &(struct fs_op){FS_OP_TXN, .txn = {steps.data, (uint32_t)steps.len}},
-	                 NULL);
-	buf_free(&steps);
-	return rc;
+	return cluster_ask(c, &(struct fs_op){FS_OP_TXN, .txn = {steps.data, (uint32_t)steps.len}},
+	                   NULL);
 }
 
 static int compare_ages(const void *a, const void *b)

@@ -21,7 +21,7 @@ int sync_local_save(struct sync_local *l, struct rfs_err *err)
 {
 	const uint64_t used[] = {l->report.good_copy, l->report.settled_copy, l->next_copy};
 	struct sync_report stored = l->report;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = 0;
 
 	/* Do not save `problem`. The problem may be that the disk is full, and then writing it would fail too. */
@@ -33,7 +33,6 @@ int sync_local_save(struct sync_local *l, struct rfs_err *err)
 	buf_clear(&l->saved);
 	if (rc == 0)
 		buf_move(&l->saved, &text);
-	buf_free(&text);
 	if (rc == 0 && l->has_unused_copies) {
 		l->s->shell->keep_only(l->s->ctx, used, sizeof(used) / sizeof(used[0]));
 		l->has_unused_copies = false;

@@ -100,12 +100,11 @@ static int commit_steps(struct sync_member *m, struct buf *steps, uint64_t *inde
 static int commit_with_shortlist(struct sync_member *m, struct buf *steps,
                                  struct sync_shortlist *list, struct rfs_err *err)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc;
 
 	sync_shortlist_put(&text, list);
 	put_file(steps, m, "", SYNC_SHORTLIST, &text);
-	buf_free(&text);
 	stop_claims(steps, m);
 	rc = commit_steps(m, steps, &list->version, err);
 	if (rc != 0) {
@@ -197,7 +196,7 @@ static void ignore_answer(void *, const struct fs_result *)
 
 void sync_member_warn(struct sync_member *m, const struct sync_report *r)
 {
-	struct buf steps = {0};
+	SCOPED(buf_free) struct buf steps = {0};
 	struct fs_op op;
 
 	if (m->self == NULL)
@@ -207,7 +206,6 @@ void sync_member_warn(struct sync_member *m, const struct sync_report *r)
 		stop_claims(&steps, m);
 	op = txn_of(&steps);
 	(void)client_submit(m->s->cluster->client, &op, WARNING_TIMEOUT_MS, ignore_answer, NULL);
-	buf_free(&steps);
 	m->self = NULL;
 }
 

@@ -63,7 +63,7 @@ static int read_summary(struct cluster *c, struct sync_summary *s, const struct 
                         struct failure *f)
 {
 	const int rc = read_with_retries(c, s, 0);
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (rc == 0 && s->board.n_unread == 0)
 		return 0;
@@ -74,13 +74,12 @@ static int read_summary(struct cluster *c, struct sync_summary *s, const struct 
 		dialog_warn(dialog, "%s", (const char *)text.data);
 	else
 		(void)failure_set(f, rc, "%s", (const char *)text.data);
-	buf_free(&text);
 	return rc;
 }
 
 static int explain_search(struct cluster *c, int rc, struct failure *f)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (rc != -E2BIG)
 		return cluster_explain(c, SYNC_BOARDS, rc, false, f);
@@ -90,7 +89,6 @@ static int explain_search(struct cluster *c, int rc, struct failure *f)
 	        ". Pass one synced directory as an argument, or delete the entries in " SYNC_BOARDS
 	        " that no host uses");
 	(void)failure_set(f, rc, "%s", (const char *)text.data);
-	buf_free(&text);
 	return rc;
 }
 

@@ -69,7 +69,7 @@ static int search_dir(struct search *s, struct search_dir dir)
 {
 	const char *key = key_of_board(dir.path);
 	struct sync_summaries *all = s->found;
-	struct buf entries = {0};
+	SCOPED(buf_free) struct buf entries = {0};
 	const int rc = sync_list(s->cluster, dir.ino, ACCESS_NONE, &entries);
 	struct reader r = reader_of(entries.data, entries.len);
 	bool has_report = false;
@@ -81,7 +81,6 @@ static int search_dir(struct search *s, struct search_dir dir)
 			queue_dir(s, mem_printf("%s/%.*s", dir.path, (int)e.name.len, e.name.p),
 			          e.attr.ino);
 	}
-	buf_free(&entries);
 	if (has_report && key[0] != '\0' && has_right(s, key, ACCESS_READ)) {
 		all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
 		all->at[all->n++] = (struct sync_summary){.key = mem_strdup(key)};

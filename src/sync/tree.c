@@ -183,7 +183,7 @@ static struct cluster_call *take_first_page(struct cluster *c, const struct sync
 static int add_entries(struct cluster *c, struct sync_tree *t, struct sync_file dir,
                        struct cluster_call *first_page)
 {
-	struct buf entries = {0};
+	SCOPED(buf_free) struct buf entries = {0};
 	int rc = sync_list_rest(c, sync_list_op(dir.attr.ino, t->at), first_page, ACCESS_READ,
 	                        &entries);
 	struct reader r = reader_of(entries.data, entries.len);
@@ -194,7 +194,6 @@ static int add_entries(struct cluster *c, struct sync_tree *t, struct sync_file 
 			add_file(t, join_path(dir.path, e.name), &e.attr);
 		t->has_git |= fs_str_cmp(e.name, FS_STR(SYNC_GIT)) == 0 && S_ISDIR(e.attr.mode);
 	}
-	buf_free(&entries);
 	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
 }
 

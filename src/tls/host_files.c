@@ -136,13 +136,12 @@ void host_files_read_rights(const char *dir, struct buf *out)
 void host_files_write_rights(const char *dir, const void *p, size_t n)
 {
 	struct rfs_err ignored = {0};
-	struct buf old = {0};
+	SCOPED(buf_free) struct buf old = {0};
 
 	host_files_read_rights(dir, &old);
 	if ((old.len != n || (n > 0 && memcmp(old.data, p, n) != 0)) &&
 	    host_files_check_writable(dir, &ignored) == 0)
 		(void)replace_file(dir, HOST_RIGHTS_FILE, p, n, &ignored);
-	buf_free(&old);
 }
 
 /* ---- the roster ---- */
@@ -150,7 +149,7 @@ void host_files_write_rights(const char *dir, const void *p, size_t n)
 int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *err)
 {
 	char path[TLS_PATH_MAX];
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 	size_t n = 0;
 	BIO *file;
 	int rc;
@@ -167,7 +166,6 @@ int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *er
 		rc = rfs_err_set(err, RFS_ECORRUPT,
 		                 "this list of the cluster's hosts is damaged. Copy it from "
 		                 "another host that runs a node");
-	buf_free(&b);
 	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
 }
 
@@ -179,14 +177,13 @@ void host_files_encode_roster(const struct roster *r, struct buf *out)
 
 int host_files_write_roster(const char *dir, const struct roster *r, struct rfs_err *err)
 {
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 	int rc = host_files_write(dir, HOST_CA_FILE, r->authority, err);
 
 	host_files_encode_roster(r, &b);
-	if (rc == 0)
-		rc = replace_file(dir, HOST_ROSTER_FILE, b.data, b.len, err);
-	buf_free(&b);
-	return rc;
+	if (rc != 0)
+		return rc;
+	return replace_file(dir, HOST_ROSTER_FILE, b.data, b.len, err);
 }
 
 /* ---- the last leader ---- */

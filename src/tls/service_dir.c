@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../base/check.h"
+#include "../base/files.h"
 #include "../base/mem.h"
 
 /* A directory on the path, or a new file. They are recorded so that service_dir_close() can remove the new ones. */
@@ -45,12 +46,9 @@ static int report_errno(const struct service_dir *d, const char *file, struct rf
 /* Sync the directory `fd`, which was opened with O_PATH. Returns -1 and sets errno on an error. */
 static int sync_dir(int fd)
 {
-	int readable = openat(fd, ".", O_RDONLY | O_CLOEXEC);
-	int rc = readable >= 0 ? fsync(readable) : errno == EACCES ? 0 : -1;
+	SCOPED(files_close) int readable = openat(fd, ".", O_RDONLY | O_CLOEXEC);
 
-	if (readable >= 0)
-		(void)close(readable);
-	return rc;
+	return readable >= 0 ? fsync(readable) : errno == EACCES ? 0 : -1;
 }
 
 /* ---- the directory ---- */

@@ -10,7 +10,7 @@
 
 void split_report_read(const struct file_ops *f, const char *dir, struct split_report *r)
 {
-	char *path = mem_printf("%s/" SPLIT_REPORT_FILE, dir);
+	SCOPED(mem_free_text) char *path = mem_printf("%s/" SPLIT_REPORT_FILE, dir);
 	uint8_t *bytes = mem_alloc(FILE_BYTES_MAX);
 	struct split_report *got = NULL;
 	ssize_t len = 0;
@@ -27,7 +27,6 @@ void split_report_read(const struct file_ops *f, const char *dir, struct split_r
 		*r = *got;
 	free(got);
 	free(bytes);
-	free(path);
 }
 
 int split_report_write(const struct file_ops *f, const char *dir, const struct split_report *r,

@@ -520,7 +520,11 @@ enum wire_mount_state : uint32_t {
 };
 
 /* From where a mount answers reads without a quorum. */
-enum wire_mount_fallback : uint32_t { WIRE_FALLBACK_NONE = 0, WIRE_FALLBACK_NODE = 1, WIRE_FALLBACK_COPY = 2 };
+enum wire_mount_fallback : uint32_t {
+	WIRE_FALLBACK_NONE = 0,
+	WIRE_FALLBACK_NODE = 1,
+	WIRE_FALLBACK_COPY = 2
+};
 
 /* A node with WIRE_CROWD_MIN clients has a *crowd* (client/nodes/crowd.h). After a failed handshake, such a client may pause for
  * WIRE_CROWD_PAUSE_MS times their number. */

@@ -213,8 +213,7 @@ static void read_any_file(void *deployer)
 
 /* ---- checks ---- */
 
-static void check_deployment(struct sim *s, const struct store_cmd *,
-                             const struct fs_result *)
+static void check_deployment(struct sim *s, const struct store_cmd *, const struct fs_result *)
 {
 	const uint64_t number = number_in(s, "+app/a");
 	const struct tree_copy t = tree_list(&s->deployer->copier, s->newest, "+app");

@@ -354,8 +354,7 @@ void programs_check_sent(const struct sim_host *h, const struct wire_request *q)
 		         h->name);
 }
 
-static void note_executed_lock(struct sim *s, const struct store_cmd *cmd,
-                               const struct fs_result *)
+static void note_executed_lock(struct sim *s, const struct store_cmd *cmd, const struct fs_result *)
 {
 	for (unsigned i = 0; cmd != NULL && i < s->plan.clients; i++) {
 		struct sent_lock *l = &s->programs[i].workers[0].sent_lock;

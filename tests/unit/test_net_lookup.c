@@ -28,8 +28,7 @@ struct address {
  * NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 
 /* The test's resolver. Every host name resolves to 127.0.0.1; the name "two" resolves to 127.0.0.2 first. */
-int getaddrinfo(const char *name, const char *, const struct addrinfo *,
-                struct addrinfo **result)
+int getaddrinfo(const char *name, const char *, const struct addrinfo *, struct addrinfo **result)
 {
 	const bool is_node = strcmp(name, "node") == 0;
 	const unsigned n = strcmp(name, "two") == 0 ? 2 : 1;

@@ -15,8 +15,7 @@ static void pause_entry(void *)
 		core_pause_entry(core, fiber);
 }
 
-static int open_store(void *, const struct store_opts *opts, struct store **out,
-                      struct rfs_err *)
+static int open_store(void *, const struct store_opts *opts, struct store **out, struct rfs_err *)
 {
 	kit_open_opts(&kit, opts);
 	*out = kit.s;

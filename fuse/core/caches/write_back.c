@@ -39,7 +39,7 @@ static void report_failure(fuse_req_t req, const struct request_args *a, int err
 {
 	static struct log_limit limit;
 	const struct mount *m = mount_of(req);
-	struct buf path = {0}, text = {0};
+	SCOPED(buf_free) struct buf path = {0}, text = {0};
 	bool is_news = false;
 
 	for (struct file *f = a->file->inode->files; f != NULL; f = f->next) {
@@ -56,8 +56,6 @@ static void report_failure(fuse_req_t req, const struct request_args *a, int err
 		          "fsync, msync and close of the file fail",
 		          (int)text.len, (const char *)text.data, why);
 	}
-	buf_free(&path);
-	buf_free(&text);
 }
 
 /* The kernel would give the error to the next program that reads the file. After a lost lock, that is an innocent one. */

@@ -182,14 +182,13 @@ bool virtual_put_stale_since(const struct mount *m, struct buf *b)
 
 static void put_read_mode(const struct mount *m, struct buf *b)
 {
-	struct buf since = {0};
+	SCOPED(buf_free) struct buf since = {0};
 
 	buf_printf(b, "reads: %s\n", options_read_modes[m->options->read]);
 	if (m->options->ignored_option != NULL)
 		buf_printf(b, "ignored_option: %s\n", m->options->ignored_option);
 	if (virtual_put_stale_since(m, &since))
 		buf_printf(b, "stale: since %.*s\n", (int)since.len, (const char *)since.data);
-	buf_free(&since);
 	if (mount_reads_available(m))
 		m->shell->available.put_status(m->available, b);
 }

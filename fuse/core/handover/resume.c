@@ -75,13 +75,12 @@ static void save_own_request(struct buf *out, const struct request *r)
 {
 	const struct fields op_fields = fs_op_fields(r->args.op.kind);
 	struct saved_request s = request_describe(r);
-	struct buf op = {0};
+	SCOPED(buf_free) struct buf op = {0};
 
 	fields_put(&op, &op_fields, &r->args.op);
 	s.op = op.data;
 	s.op_len = (uint32_t)op.len;
 	fields_put_item(out, &request_fields, &s);
-	buf_free(&op);
 }
 
 /* The new process must know of a request before it starts those that may depend on it. */

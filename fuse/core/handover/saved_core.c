@@ -77,13 +77,12 @@ static void save_files(const struct file *list, struct buf *out)
 static void save_pages(const struct mount *m, const struct pages *p, struct buf *out)
 {
 	struct saved_pages s = {.pages = *p};
-	struct buf digests = {0};
+	SCOPED(buf_free) struct buf digests = {0};
 
 	s.pages.must_remove = p->must_remove || m->pages.removing == p->inode->ino;
 	clean_pages_save_digests(&p->clean_pages, &digests);
 	s.digests = fs_str_of_buf(&digests);
 	put_record(out, RECORD_PAGES, &s);
-	buf_free(&digests);
 	for (const struct clean_page *t = p->clean_pages.by_offset; t != NULL; t = t->hh.next)
 		if (t->bytes != NULL)
 			put_record(out, RECORD_CLEAN_PAGE,
@@ -112,7 +111,7 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 
 void saved_core_write(const struct mount *m, struct buf *out)
 {
-	struct buf part = {0}, commands = {0}, seen = {0};
+	SCOPED(buf_free) struct buf part = {0}, commands = {0}, seen = {0};
 
 	rfs_check(m->messages.current == 0 && m->resumed == NULL);
 	put_record(out, RECORD_MOUNT, m);
@@ -144,9 +143,6 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	                   .commands = {(const char *)commands.data, (uint32_t)commands.len},
 	                   .lost_lock_lines = fs_str_of_buf(&m->lost_lock_lines),
 	                   .seen = fs_str_of_buf(&seen)});
-	buf_free(&seen);
-	buf_free(&commands);
-	buf_free(&part);
 }
 
 /* ---- loading; each load_*() function returns false if its record is invalid ---- */

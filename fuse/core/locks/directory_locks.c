@@ -130,7 +130,7 @@ static struct search_debt *find_debt(struct mount *m, pid_t tid, uint64_t now_ms
 static void warn_of_late_mirror(const struct mount *m, const struct open_directory *d)
 {
 	static struct log_limit limit;
-	struct buf path = {0}, text = {0};
+	SCOPED(buf_free) struct buf path = {0}, text = {0};
 
 	if (!log_limit_allows(&limit, "messages about late locks of directories"))
 		return;
@@ -140,8 +140,6 @@ static void warn_of_late_mirror(const struct mount *m, const struct open_directo
 	         "other hosts; lock a file instead",
 	         (int)d->holder.process, (int)text.len,
 	         text.len > 0 ? (const char *)text.data : "");
-	buf_free(&text);
-	buf_free(&path);
 }
 
 /* `r` uses a name in the directory `ino`, or changes a file there. Begin a mirror if that directory is locked. A holder that has listed it may

@@ -50,14 +50,13 @@ static void put_program(const struct mount *m, const struct held_lock *l, struct
 static void put_loss(const struct mount *m, const struct held_lock *l, const char *verb,
                      struct buf *b)
 {
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 
 	inode_put_path(&m->inodes, m->options->subdir, l->file->inode->ino, &path);
 	put_program(m, l, b);
 	buf_printf(b, " %s lost its lock of \"", verb);
 	text_put_escaped(b, (const char *)path.data, path.len);
 	buf_printf(b, "\"");
-	buf_free(&path);
 }
 
 static void keep_line(struct mount *m, const struct buf *description)
@@ -78,7 +77,7 @@ static void keep_line(struct mount *m, const struct buf *description)
 
 static void report_once(struct mount *m, struct held_lock *l, const char *verb)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (l->loss_is_reported || l->lost)
 		return;
@@ -88,7 +87,6 @@ static void report_once(struct mount *m, struct held_lock *l, const char *verb)
 	log_warn("%.*s; another program may hold the lock now", (int)text.len,
 	         (const char *)text.data);
 	keep_line(m, &text);
-	buf_free(&text);
 }
 
 void lost_locks_report(struct mount *m, struct held_lock *l)
@@ -127,7 +125,7 @@ struct wire_lost_locks lost_locks_find_open(const struct mount *m)
 	const struct held_lock *first[OPEN_LINES_MAX];
 	struct wire_lost_locks found = {.n = list_open(m, first)};
 	const size_t size = sizeof(found.first);
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (found.n == 0)
 		return found;
@@ -140,7 +138,6 @@ struct wire_lost_locks lost_locks_find_open(const struct mount *m)
 			end--;
 		memcpy(end, "...", sizeof("..."));
 	}
-	buf_free(&text);
 	return found;
 }
 

@@ -13,11 +13,10 @@
 
 static void ask_kernel_to_drop_unused(struct mount *m)
 {
-	struct buf inos = {0};
+	SCOPED(buf_free) struct buf inos = {0};
 
 	removed_files_get_held(&m->in_use.files, &m->kernel_inodes, &inos);
 	m->in_use.is_pruned = inos.len == 0 || m->shell->kernel.prune(m, &inos);
-	buf_free(&inos);
 }
 
 static uint64_t choose_pause_ms(const struct mount *m, size_t n_new)
@@ -63,7 +62,7 @@ void in_use_report(struct mount *m)
 {
 	struct in_use *u = &m->in_use;
 	struct fs_op op = {.kind = FS_OP_IN_USE, .linger = {.mount = u->id, .seen = u->seen}};
-	struct buf inos = {0};
+	SCOPED(buf_free) struct buf inos = {0};
 
 	rfs_check(u->sent == NULL);
 	removed_files_report(&u->files, &m->kernel_inodes, &m->inodes, u->is_pruned, &inos);
@@ -71,7 +70,6 @@ void in_use_report(struct mount *m)
 	op.linger.inos_len = (uint32_t)inos.len;
 	u->has_listed = inos.len > 0;
 	u->sent = client_submit(m->client, &op, REPORT_TIMEOUT_MS, on_answer, m);
-	buf_free(&inos);
 }
 
 /* ---- opening a removed file ---- */

@@ -66,7 +66,7 @@ void writing_report(struct mount *m)
 	struct writing *w = &m->writing;
 	struct fs_op op = {.kind = FS_OP_IN_USE,
 	                   .linger = {.mount = client_session(m->client), .seen = w->index}};
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 	size_t n = 0;
 
 	rfs_check(w->sent == NULL);
@@ -84,7 +84,6 @@ void writing_report(struct mount *m)
 	w->sent_ms = mount_now_ms(m);
 	if (op.linger.mount != 0)
 		w->sent = client_submit(m->client, &op, REPORT_TIMEOUT_MS, on_report_answered, m);
-	buf_free(&list);
 	schedule_report(m);
 }
 

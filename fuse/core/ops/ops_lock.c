@@ -412,16 +412,13 @@ static void write_back_done(struct request *r, const struct fs_result *)
 
 static bool ends_lock(const struct held_lock *l, const struct fs_op *op)
 {
-	struct buf rest = {};
-	bool is_empty;
+	SCOPED(buf_free) struct buf rest = {};
 
 	if (op->kind == FS_OP_LOCK)
 		return false;
 	buf_put(&rest, l->ranges.data, l->ranges.len);
 	lock_ranges_remove(&rest, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
-	is_empty = rest.len == 0;
-	buf_free(&rest);
-	return is_empty;
+	return rest.len == 0;
 }
 
 /* Whether `op` lets other hosts take a lock that `l` has kept from them. */

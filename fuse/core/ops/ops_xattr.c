@@ -188,13 +188,12 @@ static void version_done(struct request *r, const struct fs_result *res)
 
 static void stale_done(struct request *r, const struct fs_result *res)
 {
-	struct buf since = {0};
+	SCOPED(buf_free) struct buf since = {0};
 
 	if (virtual_put_stale_since(r->mount, &since))
 		reply_with_value(request_take(r), r->args.size, since.data, since.len);
 	else
 		request_reply_code(r, res->err != 0 ? reply_errno_ino(res->err, false) : ENODATA);
-	buf_free(&since);
 }
 
 /* user.raft.stale also reads the inode, because the answer "not stale" needs a quorum. */
@@ -273,13 +272,12 @@ static bool is_shown_in_list(const struct request *r, struct fs_str name)
 static void list_xattr_done(struct request *r, const struct fs_result *res)
 {
 	const char *name = res->data_len > 0 ? res->data : "", *end = name + res->data_len, *nul;
-	struct buf shown = {0};
+	SCOPED(buf_free) struct buf shown = {0};
 
 	for (; (nul = memchr(name, '\0', (size_t)(end - name))) != NULL; name = nul + 1)
 		if (is_shown_in_list(r, fs_str_of(name)))
 			buf_put(&shown, name, strlen(name) + 1);
 	reply_with_value(request_take(r), r->args.size, shown.data, shown.len);
-	buf_free(&shown);
 }
 
 /* Unlike on a local disk, a removed directory has no extended attributes. */

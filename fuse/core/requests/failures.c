@@ -74,7 +74,7 @@ static void report_failure(const struct request *r, const char *op, int code,
 	        .reason = reason,
 	        .timeout_ms = find_limit_ms(r),
 	};
-	struct buf where = {0};
+	SCOPED(buf_free) struct buf where = {0};
 
 	rfs_check(code != 0 && (why == NULL || code == -EACCES));
 	if (why != NULL) {
@@ -87,7 +87,6 @@ static void report_failure(const struct request *r, const char *op, int code,
 		f.where = fs_str_of_buf(&where);
 	}
 	write_report(m, f, requester_uid(r));
-	buf_free(&where);
 }
 
 static bool must_report(const struct request *r, int code)

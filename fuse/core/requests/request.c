@@ -340,7 +340,7 @@ static void submit_request(struct request *r, struct fs_op *op)
 {
 	struct mount *m = r->mount;
 	struct change_source source;
-	struct buf fence = {};
+	SCOPED(buf_free) struct buf fence = {};
 	struct client_req *sent;
 
 	m->n_sent[op->kind % FS_OP_KINDS_END]++;
@@ -354,7 +354,6 @@ static void submit_request(struct request *r, struct fs_op *op)
 		fencing_put_fence(m, &fence);
 	op->fence = fs_str_of_buf(&fence);
 	sent = client_submit(m->client, op, timeouts_left_ms(r, mount_now_ms(m)), on_result, r);
-	buf_free(&fence);
 	progress_note_sent(r, sent);
 	if (needs_fence(r))
 		client_bind_to_session(sent);

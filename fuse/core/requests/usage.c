@@ -215,7 +215,7 @@ void usage_put_sample(void *mount, uint32_t rows_max, struct buf *out)
 {
 	struct mount *m = mount_of_session(mount);
 	struct activity_sample sample;
-	struct buf heirs = {0};
+	SCOPED(buf_free) struct buf heirs = {0};
 	bool begins_period;
 
 	if (m->usage == NULL)
@@ -233,5 +233,4 @@ void usage_put_sample(void *mount, uint32_t rows_max, struct buf *out)
 	sample.heirs = heirs.data;
 	sample.heirs_len = (uint32_t)heirs.len;
 	fields_put(out, &activity_sample_fields, &sample);
-	buf_free(&heirs);
 }

@@ -63,13 +63,12 @@ static void put_path(const struct request *r, struct buf *b)
 {
 	const struct mount *m = r->mount;
 	const uint64_t ino = r->inode != NULL ? r->inode->ino : r->args.ino | r->args.op.ino;
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 
 	inode_put_path(&m->inodes, m->options->subdir, r->parent != 0 ? r->parent : ino, &path);
 	if (r->parent != 0 || path.len == 0)
 		buf_printf(&path, "/%s", r->name);
 	text_put_escaped(b, (const char *)path.data, path.len);
-	buf_free(&path);
 }
 
 /* The kernel names no process when it writes pages back. */
@@ -93,7 +92,7 @@ static void put_call(const struct request *r, struct buf *b)
 
 void waiting_calls_put_status(const struct mount *m, uid_t reader, struct buf *b)
 {
-	struct buf lines = {0};
+	SCOPED(buf_free) struct buf lines = {0};
 	unsigned n = 0;
 
 	for (const struct request *r = m->requests; r != NULL; r = r->next) {
@@ -106,7 +105,6 @@ void waiting_calls_put_status(const struct mount *m, uid_t reader, struct buf *b
 	if (n > 0)
 		buf_printf(b, "waiting_calls: %u\n", n);
 	buf_put(b, lines.data, lines.len);
-	buf_free(&lines);
 }
 
 unsigned waiting_calls_put_programs(const struct mount *m, struct buf *names)

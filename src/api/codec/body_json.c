@@ -147,7 +147,7 @@ struct fs_str body_json_bytes(struct body_message m, const char *name)
 	struct body *b = m.body;
 	const json_t *text = check_json_type(b, find_json_field(m, name), JSON_STRING, "[]uint8");
 	struct fs_str bytes = FS_STR("");
-	struct buf out = {0};
+	SCOPED(buf_free) struct buf out = {0};
 	size_t at;
 
 	if (!decode_base64(json_string_value(text), json_string_length(text), &out, &at)) {
@@ -157,7 +157,6 @@ struct fs_str body_json_bytes(struct body_message m, const char *name)
 
 		bytes = (struct fs_str){json_string_value(own_value(b, copy)), (uint32_t)out.len};
 	}
-	buf_free(&out);
 	return bytes;
 }
 

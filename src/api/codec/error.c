@@ -80,7 +80,7 @@ void api_error_deny(struct api_error *e, const char *why)
 void api_error_deny_key(struct api_error *e, enum access_level needed, struct fs_str key,
                         bool is_range)
 {
-	struct buf why = {0};
+	SCOPED(buf_free) struct buf why = {0};
 
 	buf_printf(&why, "the certificate lacks the right '%s' for %s '", access_level_name(needed),
 	           is_range ? "all or part of the range that begins at" : "the key");
@@ -88,7 +88,6 @@ void api_error_deny_key(struct api_error *e, enum access_level needed, struct fs
 	buf_printf(&why, "%s'", key.len > SHOWN_KEY_BYTES ? "..." : "");
 	buf_put_u8(&why, '\0');
 	api_error_deny(e, (const char *)why.data);
-	buf_free(&why);
 }
 
 unsigned api_error_http_status(const struct api_error *e)

@@ -59,7 +59,7 @@ void api_emit_header(const struct api *a, struct emitter *e, raft_index revision
 
 void api_send_read(struct api *a, struct replica_client *from, struct wire_request *request)
 {
-	struct buf empty = {0};
+	SCOPED(buf_free) struct buf empty = {0};
 
 	request->in_process = true;
 	request->op.kind = FS_OP_ETCD_READ;
@@ -71,7 +71,6 @@ void api_send_read(struct api *a, struct replica_client *from, struct wire_reque
 	api_set_replica_time(a);
 	(void)replica_receive_request(
 	        from, &(struct wire_message){.type = FRAME_REQUEST, .request = request}, NULL);
-	buf_free(&empty);
 	api_wake(a, 0);
 }
 

@@ -57,11 +57,10 @@ static void send_blob(struct api_backup *b, const void *p, size_t n)
 
 static void send_trailer(struct api_backup *b)
 {
-	struct buf trailer = {0};
+	SCOPED(buf_free) struct buf trailer = {0};
 
 	backup_trailer_put(b->trailer, &trailer);
 	send_blob(b, trailer.data, trailer.len);
-	buf_free(&trailer);
 }
 
 void api_backups_take_part(struct api *a, const struct wire_backup_part *part)

@@ -324,13 +324,12 @@ void call_take_kept_result(struct call *c)
 void call_new_revision(struct call *c, call_fn next)
 {
 	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
-	struct buf empty = {0};
+	SCOPED(buf_free) struct buf empty = {0};
 
 	etcd_step_put(&empty, &(struct etcd_step){.kind = ETCD_TXN});
 	op.etcd.steps = empty.data;
 	op.etcd.steps_len = (uint32_t)empty.len;
 	send_to_leader(c, &op, next);
-	buf_free(&empty);
 }
 
 /* ---- reads ---- */

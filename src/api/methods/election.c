@@ -104,7 +104,7 @@ static void find_leader(struct call *c)
 static void answer_leader(struct call *c)
 {
 	struct reader steps = reader_of(c->steps.data, c->steps.len);
-	struct buf value = {0};
+	SCOPED(buf_free) struct buf value = {0};
 	struct etcd_step step;
 	struct etcd_key key;
 
@@ -116,16 +116,14 @@ static void answer_leader(struct call *c)
 		emit_key(call_begin_answer(c, c->result.index), 2, "kv", &key,
 		         emit_has_slash(&step.range, &key));
 	}
-	buf_free(&value);
 }
 
 void method_leader(struct call *c)
 {
 	const struct fs_str name = body_bytes(body_next(&c->body), 1, "name");
-	struct buf bounds = {0};
+	SCOPED(buf_free) struct buf bounds = {0};
 
 	recipe_add_step(c, recipe_find_first(recipe_range_of(name, &bounds)));
-	buf_free(&bounds);
 	find_leader(c);
 }
 
@@ -203,7 +201,7 @@ static void follow_leader(struct call *c)
 static void check_leader(struct call *c)
 {
 	struct waiter *w = c->wait;
-	struct buf value = {0};
+	SCOPED(buf_free) struct buf value = {0};
 	struct etcd_key key;
 	bool has_leader;
 
@@ -223,7 +221,6 @@ static void check_leader(struct call *c)
 		call_sleep(c, follow_leader);
 		call_wake(c);
 	}
-	buf_free(&value);
 }
 
 static void read_leader(struct call *c)

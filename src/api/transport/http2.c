@@ -41,7 +41,7 @@
 /* One call of http2_receive() can queue an RST_STREAM for each stream that the client may open. nghttp2's queue must
  * have space for all of these frames. */
 static_assert(INPUT_FRAMES_MAX + CONN_STREAMS_MAX < NGHTTP2_FRAMES_MAX,
-               "nghttp2's queue is too small");
+              "nghttp2's queue is too small");
 
 #define DEADLINE_TEXT "context deadline exceeded" /* the same text as in etcd */
 
@@ -213,8 +213,7 @@ static int on_begin_headers(nghttp2_session *, const nghttp2_frame *, void *http
 }
 
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
-                     size_t name_len, const uint8_t *value, size_t value_len, uint8_t,
-                     void *http2)
+                     size_t name_len, const uint8_t *value, size_t value_len, uint8_t, void *http2)
 {
 	struct http2 *h = http2;
 

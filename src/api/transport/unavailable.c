@@ -15,7 +15,7 @@ static bool may_begin_with(const struct buf *b, const char *start)
 bool unavailable_answer(const struct buf *opening, const char *reason, struct buf *out)
 {
 	const bool is_json = may_begin_with(opening, "GET /health");
-	struct buf body = {0};
+	SCOPED(buf_free) struct buf body = {0};
 
 	if (!is_json && !may_begin_with(opening, "GET /readyz") &&
 	    !may_begin_with(opening, "GET /livez"))
@@ -30,6 +30,5 @@ bool unavailable_answer(const struct buf *opening, const char *reason, struct bu
 	           "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Type: %s\r\n"
 	           "Content-Length: %zu\r\n\r\n%s",
 	           is_json ? "application/json" : "text/plain", body.len, (const char *)body.data);
-	buf_free(&body);
 	return true;
 }

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "../files.h"
 #include "local_address.h"
 
 #define BACKLOG 1024
@@ -43,14 +44,11 @@ static bool is_loopback(const struct addrinfo *a)
 /* Whether no socket can be bound to `address`, whose port is 0, because this machine lacks it. */
 static bool cannot_bind(const struct sockaddr *address, socklen_t size)
 {
-	int fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	bool lacks;
+	SCOPED(files_close) int fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return errno == EAFNOSUPPORT;
-	lacks = bind(fd, address, size) != 0 && errno == EADDRNOTAVAIL;
-	(void)close(fd);
-	return lacks;
+	return bind(fd, address, size) != 0 && errno == EADDRNOTAVAIL;
 }
 
 static bool lacks_address(const struct sockaddr *address, socklen_t size)

@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <string.h>
 #include <unistd.h>
+#include "../files.h"
 
 struct ip_address {
 	unsigned char family, size;
@@ -46,19 +47,17 @@ static bool has_local_route(const struct ip_address *ip)
 	                  .nlmsg_flags = NLM_F_REQUEST},
 	       .route = {.rtm_family = ip->family, .rtm_dst_len = (unsigned char)(8 * ip->size)},
 	       .destination = {.rta_len = (uint16_t)RTA_LENGTH(ip->size), .rta_type = RTA_DST}};
+	SCOPED(files_close)
 	const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
-	bool is_local;
 
 	if (fd < 0)
 		return false;
 	memcpy(m.bytes, ip->bytes, ip->size);
 	/* The kernel queues its reply before send() returns, so recv() need not wait. Only the reply's headers are
 	 * needed. */
-	is_local = send(fd, &m, m.header.nlmsg_len, 0) > 0 &&
-	           recv(fd, &m, sizeof(m), 0) >= (ssize_t)NLMSG_LENGTH(sizeof(m.route)) &&
-	           m.header.nlmsg_type == RTM_NEWROUTE && m.route.rtm_type == RTN_LOCAL;
-	(void)close(fd);
-	return is_local;
+	return send(fd, &m, m.header.nlmsg_len, 0) > 0 &&
+	       recv(fd, &m, sizeof(m), 0) >= (ssize_t)NLMSG_LENGTH(sizeof(m.route)) &&
+	       m.header.nlmsg_type == RTM_NEWROUTE && m.route.rtm_type == RTN_LOCAL;
 }
 
 /* Returns true if no network interface has the address `ip`. This check is needed in addition to has_local_route(),

@@ -394,13 +394,12 @@ void cache_add_entry(struct cache *c, const struct object_entry *e)
 
 void cache_add_listings(struct cache *c, struct reader listings)
 {
-	struct buf dirents = {0};
+	SCOPED(buf_free) struct buf dirents = {0};
 	uint64_t dir;
 
 	while (object_listing_next(&listings, &dir, &dirents))
 		add_answer(c, use_entry(c, object_of_inode(dir)), WHOLE_LISTING,
 		           &(struct fs_result){.data = dirents.data, .data_len = (uint32_t)dirents.len}, 1);
-	buf_free(&dirents);
 	evict_down_to(c, c->bytes_max);
 }
 

@@ -27,7 +27,7 @@ static node_set init_view_for(struct view *v, const struct survey *s, raft_id id
 /* Refuse the command: set `err` to the text `effect`, followed by the faults of all voters other than `id`. */
 static int refuse(const struct view *v, raft_id id, const char *effect, struct rfs_err *err)
 {
-	struct buf text = {0}, links = {0};
+	SCOPED(buf_free) struct buf text = {0}, links = {0};
 	const char *before = ": ";
 
 	buf_printf(&text, "%s", effect);
@@ -50,8 +50,6 @@ static int refuse(const struct view *v, raft_id id, const char *effect, struct r
 	if (v->members == NULL)
 		buf_printf(&text, ": no other node responds");
 	(void)rfs_err_set(err, RFS_ENOQUORUM, "%s", (const char *)text.data);
-	buf_free(&text);
-	buf_free(&links);
 	return RFS_ENOQUORUM;
 }
 

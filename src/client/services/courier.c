@@ -82,7 +82,7 @@ static void spread_report(struct courier *co, const struct split_side *s,
 static bool spread_roster(struct courier *co)
 {
 	struct split_report *r;
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 	bool has_any;
 
 	if (own_roster(co) == NULL)
@@ -91,7 +91,6 @@ static bool spread_roster(struct courier *co)
 	split_report_encode(r, &b);
 	has_any = carry_to_left_out(co, &r->side.record,
 	                            &(struct wire_split){b.data, .report_len = (uint32_t)b.len});
-	buf_free(&b);
 	free(r);
 	return has_any;
 }

@@ -24,21 +24,20 @@ void presence_report_to(const struct presence *p, struct link *l)
 
 void presence_answer_top(const struct presence *p, struct link *l, const struct wire_top *question)
 {
-	struct buf sample = {0};
+	SCOPED(buf_free) struct buf sample = {0};
 
 	if (p->on_top == NULL || !l->lists_mounts)
 		return;
 	p->on_top(p->on_top_ctx, question->rows_max, &sample);
 	link_send(l, FRAME_TOP,
 	          &(struct wire_top){.sample = sample.data, .sample_len = (uint32_t)sample.len});
-	buf_free(&sample);
 }
 
 static struct wire_waiting_calls find_waiting_calls(const struct presence *p)
 {
 	struct wire_waiting_calls calls = {};
 	const size_t size = sizeof(calls.programs);
-	struct buf names = {};
+	SCOPED(buf_free) struct buf names = {};
 
 	if (p->on_waiting_calls == NULL)
 		return calls;
@@ -46,7 +45,6 @@ static struct wire_waiting_calls find_waiting_calls(const struct presence *p)
 	buf_put_u8(&names, 0);
 	if ((size_t)snprintf(calls.programs, size, "%s", (const char *)names.data) >= size)
 		memcpy(calls.programs + size - sizeof("..."), "...", sizeof("..."));
-	buf_free(&names);
 	return calls;
 }
 

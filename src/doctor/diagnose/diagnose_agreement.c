@@ -249,7 +249,7 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 	const struct survey *s = d->survey;
 	const struct node_facts *own = facts_own_node(d->facts, n->at.id);
 	struct sides sides = {.diverged = n};
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (n->reachable)
 		find_other_side(s, &sides);
@@ -275,7 +275,6 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 		put_change(&text, &sides.other->status.last_change);
 	}
 	report_add(d->report, FINDING_PROBLEM, "%.*s", (int)text.len, (const char *)text.data);
-	buf_free(&text);
 	if (own != NULL && n->reachable)
 		advise_choosing(d, own, &sides);
 	else if (own != NULL)

@@ -66,7 +66,7 @@ static bool are_all_off(const struct survey *s)
 static void report_old_data(const struct old_data *old, bool has_conflicts, struct report *r)
 {
 	for (size_t i = 0; i < old->n; i++) {
-		struct buf text = {0};
+		SCOPED(buf_free) struct buf text = {0};
 
 		old_data_describe(&old->items[i], &text);
 		report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
@@ -75,7 +75,6 @@ static void report_old_data(const struct old_data *old, bool has_conflicts, stru
 			ONLY_IF(r, IF_OLD_DATA_IS_NOT_NEEDED);
 			report_step(r, STEP_FIX, old_data_delete_command(&old->items[i]));
 		}
-		buf_free(&text);
 	}
 	if (old->code != 0)
 		report_add(r, FINDING_SKIPPED, "cannot search this host for old backups: %s",
@@ -88,7 +87,7 @@ void diagnose_backups(struct diagnosis *d)
 	const struct survey_node *own = facts_answer_of(f, f->host.id);
 	struct report *r = d->report;
 	bool is_backup_bad = false, is_copy_bad = false;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	report_old_data(&f->old_data, f->conflicts.count > 0, r);
 	if (!f->has_record || f->host.is_witness || !f->survey->answered)
@@ -125,5 +124,4 @@ void diagnose_backups(struct diagnosis *d)
 	buf_clear(&text);
 	if (!is_copy_bad && backup_status_describe_copy(f->survey, &text))
 		report_add(r, FINDING_OK, "last off-site copy: %s", (const char *)text.data);
-	buf_free(&text);
 }

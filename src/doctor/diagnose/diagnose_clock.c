@@ -108,7 +108,7 @@ static bool report_skewed_file_times(struct diagnosis *d)
 
 static void report_harmless_offsets(struct diagnosis *d)
 {
-	struct buf offsets = {0};
+	SCOPED(buf_free) struct buf offsets = {0};
 	bool do_all_match = true;
 
 	for (size_t i = 0; i < d->n_sorted; i++) {
@@ -120,7 +120,6 @@ static void report_harmless_offsets(struct diagnosis *d)
 	           do_all_match ? "the clock of this host matches those of all responding nodes"
 	                        : "no clock offset affects file times on this host",
 	           (const char *)offsets.data);
-	buf_free(&offsets);
 }
 
 void diagnose_clock(struct diagnosis *d)

@@ -250,7 +250,7 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 {
 	const struct survey_node *from = NULL;
 	size_t found = 0;
-	struct buf ids = {0};
+	SCOPED(buf_free) struct buf ids = {0};
 
 	for (size_t i = 0; i < d->n_sorted; i++) {
 		if (d->sorted[i] == to || !cannot_connect(d->sorted[i], to) ||
@@ -278,7 +278,6 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 		}
 		d->explains_no_quorum = true;
 	}
-	buf_free(&ids);
 }
 
 /* Whether node `from` can connect to none of the other nodes, although at least two of them respond to this host. */
@@ -536,7 +535,7 @@ void diagnose_quorum(struct diagnosis *d)
 	const struct tolerance t = tolerance_of_survey(s);
 	const bool is_healthy = t.is_healthy;
 	struct report *r = d->report;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	describe_quorum(d, &t, &text);
 	if (!t.has_quorum && !d->explains_no_quorum) {
@@ -559,5 +558,4 @@ void diagnose_quorum(struct diagnosis *d)
 		report_add(r, FINDING_WARNING, "%s", warnings_of_two_voters(s, 0));
 		advise_adding_hosts(d);
 	}
-	buf_free(&text);
 }

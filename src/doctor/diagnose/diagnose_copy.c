@@ -31,7 +31,7 @@ bool diagnose_copy(struct diagnosis *d)
 {
 	const struct wire_copy *copy = splits_find_copy(d->survey);
 	char host[CONFIG_HOST_MAX + 1];
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	uint16_t port;
 
 	if (copy == NULL)
@@ -39,7 +39,6 @@ bool diagnose_copy(struct diagnosis *d)
 	splits_put_copy(copy, &text);
 	report_add(d->report, copy->is_own_side ? FINDING_PROBLEM : FINDING_WARNING, "%s",
 	           (const char *)text.data);
-	buf_free(&text);
 	if (copy->is_own_side)
 		advise_on_copy(d);
 	else if (config_parse_endpoint(copy->address, host, &port) == 0)

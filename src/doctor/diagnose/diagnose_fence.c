@@ -14,7 +14,7 @@ static bool is_witness(const struct diagnosis *d, const struct node_facts *node)
 static void report_cause(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct fence_facts *f = &node->fence;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	buf_printf(&text, "node %llu no longer serves requests, because ", ull(node->at.id));
 	if (f->has_yielded)
@@ -48,7 +48,6 @@ static void report_cause(struct diagnosis *d, const struct node_facts *node)
 		        "serves again",
 		        ull(f->founder), f->founder_was_at);
 	report_add(d->report, FINDING_PROBLEM, "%s", (const char *)text.data);
-	buf_free(&text);
 }
 
 /* Suggest a `raftctl merge` command that applies the changes that the winning side of a split is missing. The user

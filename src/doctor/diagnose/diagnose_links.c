@@ -48,13 +48,12 @@ static void report_link(struct diagnosis *d, const struct poor_link *l)
 	const bool is_cause =
 	        l->report.is_unreliable &&
 	        (l->report.fault == WIRE_LINK_DROPS_LARGE || (l->a->runs && l->b->runs));
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	poor_link_describe(l, &text);
 	report_add(d->report, is_cause ? FINDING_PROBLEM : FINDING_WARNING, "%s",
 	           (const char *)text.data);
 	advise_examining(d->report, l->report.fault, from.host, to.host);
-	buf_free(&text);
 	d->explains_missing_links |= is_cause && (l->a->links & l->b->bit) == 0;
 	d->explains_no_quorum |= d->explains_missing_links;
 }

@@ -219,7 +219,7 @@ static bool is_restarting(const struct facts *f, const struct node_facts *node)
 static void advise_cluster_start(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
-	struct buf ids = {0};
+	SCOPED(buf_free) struct buf ids = {0};
 
 	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++)
 		if (node->is_of_stopped_cluster)
@@ -227,7 +227,6 @@ static void advise_cluster_start(struct diagnosis *d)
 	report_step(d->report, STEP_FIX,
 	            SHELL_LINE("raftctl", "cluster", "start", "-d", "--nodes",
 	                       (const char *)ids.data, "--cluster", f->cfg.path));
-	buf_free(&ids);
 }
 
 /* Report a node that is not running, and has not recorded an error. Either it was killed, or it failed before it opened

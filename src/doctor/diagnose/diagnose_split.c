@@ -174,11 +174,10 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 static void report_awaited_host(struct diagnosis *d, const struct wire_split_item *item)
 {
 	char host[CONFIG_HOST_MAX + 1];
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	splits_put_awaited(item, &text);
 	report_add(d->report, FINDING_WARNING, "%s", (const char *)text.data);
-	buf_free(&text);
 	report_about(d->report, TOPIC_OPEN_SPLIT, node_ids_of(item->id));
 	if (!facts_is_managed(d->facts) || item->role == SPLIT_NO_ROLE) {
 		advise_doctor_at(d, item);
@@ -201,7 +200,7 @@ static void report_awaited_host(struct diagnosis *d, const struct wire_split_ite
 static void report_changes(struct diagnosis *d, const struct wire_split_status *split)
 {
 	const struct wire_split_item *item = find_newest_changes(split);
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	const char *backup;
 
 	if (item == NULL || splits_must_delay_merge(split))
@@ -210,7 +209,6 @@ static void report_changes(struct diagnosis *d, const struct wire_split_status *
 	splits_put_item(item, &text);
 	report_add(d->report, FINDING_WARNING, "since a takeover or recovery, %s",
 	           (const char *)text.data);
-	buf_free(&text);
 	report_about(d->report, TOPIC_UNMERGED_CHANGES, node_ids_of(item->id));
 	if (backup[0] != '\0') {
 		advise_merging(d, backup, item->common);

@@ -20,10 +20,9 @@
 
 static bool is_fully_connected(const struct survey *s)
 {
-	struct buf links = {0};
+	SCOPED(buf_free) struct buf links = {0};
 	const bool has_broken_link = warnings_put_links(s, &links);
 
-	buf_free(&links);
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (n->hidden || strcmp(n->status.role, "removed") == 0)
 			continue;
@@ -144,7 +143,7 @@ static void gather_backups(struct facts *f, uint64_t timeout_ms)
 static void gather_rights(struct facts *f, struct connection *connection, uint64_t timeout_ms)
 {
 	struct own_rights rights;
-	struct buf saved = {0};
+	SCOPED(buf_free) struct buf saved = {0};
 
 	connection->cluster.timeout_ms = timeout_ms;
 	if (f->survey != NULL && cluster_is_limited(&connection->cluster) &&
@@ -158,7 +157,6 @@ static void gather_rights(struct facts *f, struct connection *connection, uint64
 	} else if (facts_is_managed(f)) {
 		host_files_read_rights(f->cfg.tls.managed, &saved);
 		f->rights = saved.len > 0 ? access_decode(saved.data, saved.len) : NULL;
-		buf_free(&saved);
 	}
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
+#include "../../base/files.h"
 #include "../../base/fsdir.h"
 #include "../../tls/host_files.h"
 #include "../../host/state/host.h"
@@ -24,12 +25,9 @@ void gather_unit(struct unit_facts *unit)
 /* Whether another raftctl command, such as join, currently holds the lock on this host's data directory. */
 static bool is_locked(const struct host *h)
 {
-	int fd = open(h->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool is_held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+	SCOPED(files_close) int fd = open(h->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	if (fd >= 0)
-		(void)close(fd);
-	return is_held;
+	return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
 /* Load host.json, which `raftctl init` and `raftctl join` write next to the cluster file. */

@@ -9,6 +9,7 @@
 #include <linux/inet_diag.h>
 #include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
+#include "../../base/files.h"
 #include "../../base/process/probe.h"
 #include "gather.h"
 
@@ -59,6 +60,7 @@ static bool receives_from(const struct sockaddr *from, uint16_t port)
 	          .idiag_ext = 1 << (INET_DIAG_INFO - 1),
 	          .idiag_states = 1 << TCP_ESTABLISHED}};
 	struct nlmsghdr answer[2048];
+	SCOPED(files_close)
 	int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
 	bool has_ended = fd < 0 || send(fd, &ask, sizeof(ask), 0) < 0, found = false;
 
@@ -73,8 +75,6 @@ static bool receives_from(const struct sockaddr *from, uint16_t port)
 			         has_recent_data(h);
 		}
 	}
-	if (fd >= 0)
-		(void)close(fd);
 	return found;
 }
 
@@ -83,14 +83,10 @@ static bool receives_from(const struct sockaddr *from, uint16_t port)
 static bool can_connect(const struct addrinfo *a)
 {
 	const struct timeval limit = {.tv_usec = CONNECT_US};
-	int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	bool works = fd >= 0 &&
-	             setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
-	             connect(fd, a->ai_addr, a->ai_addrlen) == 0;
+	SCOPED(files_close) int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-	if (fd >= 0)
-		(void)close(fd);
-	return works;
+	return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
+	       connect(fd, a->ai_addr, a->ai_addrlen) == 0;
 }
 
 static int probe_senders(const void *facts, void *heard_node)

@@ -39,7 +39,7 @@ static int report_link(struct destruction *f, const char *key, uint64_t ino, siz
 
 static int report_links_below(struct destruction *f, const char *key, uint64_t dir)
 {
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 	struct tree_walk w = {.path = &path};
 	int rc;
 
@@ -55,7 +55,6 @@ static int report_links_below(struct destruction *f, const char *key, uint64_t d
 		else if (S_ISLNK(e->attr.mode))
 			rc = report_link(f, (const char *)path.data, e->attr.ino, w.depth);
 	}
-	buf_free(&path);
 	return rc;
 }
 

@@ -261,7 +261,7 @@ static void take_candidate(struct destruction *f, const struct candidate *c,
 
 static void take_candidates(struct search *s)
 {
-	struct text_list present = {0};
+	SCOPED(text_list_free) struct text_list present = {0};
 	struct candidate *c = s->by_ino;
 
 	for (const struct candidate *o = c; o != NULL; o = o->hh.next)
@@ -276,7 +276,6 @@ static void take_candidates(struct search *s)
 		free(c);
 		c = next;
 	}
-	text_list_free(&present);
 	destroy_sort_numbers(&s->f->copies);
 	text_list_sort(&s->f->copy_names, NULL);
 	text_list_sort(&s->f->suspects, &s->f->kept);

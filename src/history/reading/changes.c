@@ -41,11 +41,10 @@ static void add_off_path(struct text_list *paths, struct fs_str path)
 static void send_changes_ahead(struct cluster *cluster, const struct history_query *q,
                                uint32_t flags)
 {
-	struct buf room = {0};
+	SCOPED(buf_free) struct buf room = {0};
 	const struct fs_op op = changes_op(q, flags, &room);
 
 	cluster_send_ahead(cluster, &op);
-	buf_free(&room);
 }
 
 /* Call `cb` for each change that matches `q`. The changes arrive in pages. If `is_last` is not NULL, `cb` can read
@@ -53,7 +52,7 @@ static void send_changes_ahead(struct cluster *cluster, const struct history_que
 static int read_pages(struct cluster *cluster, const struct history_query *q, uint32_t flags,
                       bool *is_last, history_change_cb *cb, void *ctx)
 {
-	struct buf source = {0};
+	SCOPED(buf_free) struct buf source = {0};
 	struct cluster_pages p = {.op = changes_op(q, flags, &source)};
 	struct past_change c;
 
@@ -71,7 +70,6 @@ static int read_pages(struct cluster *cluster, const struct history_query *q, ui
 		if (q->n_pages != NULL)
 			++*q->n_pages;
 	}
-	buf_free(&source);
 	return p.rc;
 }
 
@@ -132,22 +130,19 @@ static struct fs_op points_op(struct past_source source, uint64_t newest, struct
 
 void history_read_points_ahead(struct cluster *cluster, struct past_source source, uint64_t newest)
 {
-	struct buf room = {0};
+	SCOPED(buf_free) struct buf room = {0};
 	const struct fs_op op = points_op(source, newest, &room);
 
 	cluster_send_ahead(cluster, &op);
-	buf_free(&room);
 }
 
 int history_read_points_of(struct cluster *cluster, struct past_source source, uint64_t newest,
                            struct history_points *out)
 {
-	struct buf room = {0};
+	SCOPED(buf_free) struct buf room = {0};
 	const struct fs_op op = points_op(source, newest, &room);
-	const int rc = list_points(cluster, &op, out);
 
-	buf_free(&room);
-	return rc;
+	return list_points(cluster, &op, out);
 }
 
 int history_read_points(struct cluster *cluster, uint64_t newest, struct history_points *out)
@@ -227,7 +222,7 @@ static bool has_no_earlier_change(const struct past_stamp *stamp, uint64_t index
 	struct fs_op op = {
 	        FS_OP_PAST_CHANGES, FS_F_EACH,
 	        .past = {.path = fs_str_of(g->query->key), .from = g->query->from, .to = index}};
-	struct buf source = {0};
+	SCOPED(buf_free) struct buf source = {0};
 	struct fs_result result;
 	int rc;
 
@@ -238,7 +233,6 @@ static bool has_no_earlier_change(const struct past_stamp *stamp, uint64_t index
 	g->n_probes++;
 	past_source_put(&op, (struct past_source){stamp->job, stamp->command}, &source);
 	rc = cluster_ask(g->cluster, &op, &result);
-	buf_free(&source);
 	if (rc != 0)
 		g->n_probes = PROBES_MAX;
 	return rc == 0 && result.value == 1 && result.data_len == PAST_CURSOR_BYTES;

@@ -16,6 +16,7 @@ static int add_change(const struct past_change *c, void *ctx)
 {
 	struct history_diff *d = ctx;
 	const bool is_backwards = d->from > d->to;
+	SCOPED(mem_free_text)
 	char *path = mem_printf("%.*s", (int)c->path.len, c->path.len > 0 ? c->path.p : "");
 
 	if (fs_str_cmp(c->path, c->old_path) == 0)
@@ -26,7 +27,6 @@ static int add_change(const struct past_change *c, void *ctx)
 		                               .to = d->to,
 		                               .before = is_backwards ? c->after : c->before,
 		                               .after = is_backwards ? c->before : c->after});
-	free(path);
 	return 0;
 }
 
@@ -104,6 +104,7 @@ static void check_dir(struct history_diff *d, const struct own_rights *rights,
 
 static int report_gaps(struct history_diff *d)
 {
+	SCOPED(mem_free_text)
 	char *prefix = mem_printf("%s%s", d->key, d->key[0] != '\0' ? "/" : "");
 	struct own_rights rights;
 	const int rc = own_rights_get(d->cluster, &rights);
@@ -114,7 +115,6 @@ static int report_gaps(struct history_diff *d)
 		(void)own_rights_report_gaps(d->cluster, &rights, prefix, "diff", d->dialog);
 		own_rights_free(&rights);
 	}
-	free(prefix);
 	return rc;
 }
 

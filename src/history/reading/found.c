@@ -30,7 +30,7 @@ void history_found_free(struct history_found *found)
 void history_found_set(struct history_found *found, const struct history_group *g)
 {
 	const struct past_stamp *s = &g->stamp;
-	struct buf who = {0};
+	SCOPED(buf_free) struct buf who = {0};
 
 	history_put_host_and_user(&who, s);
 	if (s->program.len > 0)
@@ -56,7 +56,6 @@ void history_found_set(struct history_found *found, const struct history_group *
 		line->old_path = mem_strdup(line->old_path);
 		line->other = NULL;
 	}
-	buf_free(&who);
 }
 
 static int compare_with_line(const void *path, const void *line)

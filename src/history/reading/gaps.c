@@ -163,12 +163,11 @@ static struct fs_op activity_op(const struct history_found *found, bool is_job, 
 static int find_hidden_changes(struct cluster *cluster, const struct history_found *found,
                                bool is_job, enum history_loss *loss)
 {
-	struct buf room = {0};
+	SCOPED(buf_free) struct buf room = {0};
 	const struct fs_op op = activity_op(found, is_job, &room);
 	struct fs_result result = {0};
 	const int rc = cluster_ask(cluster, &op, &result);
 
-	buf_free(&room);
 	if (result.value != PAST_LISTED_COMPLETE)
 		*loss = HISTORY_LOSS_POSSIBLE;
 	return rc;
@@ -178,11 +177,10 @@ void history_find_loss_ahead(struct cluster *cluster, const struct past_status *
                              const struct history_found *found)
 {
 	if (found->choice.job != 0) {
-		struct buf room = {0};
+		SCOPED(buf_free) struct buf room = {0};
 		const struct fs_op op = activity_op(found, false, &room);
 
 		cluster_send_ahead(cluster, &op);
-		buf_free(&room);
 	}
 	if (is_near_oldest(history, found))
 		cluster_ask_point_ahead(

@@ -116,6 +116,7 @@ static void add_names(struct history_listing *l, const struct history_line *dir,
 		const int order = i == old->n   ? 1
 		                  : k == now->n ? -1
 		                                : strcmp(old->at[i].name, now->at[k].name);
+		SCOPED(mem_free_text)
 		char *path = mem_printf("%s/%s", dir->path,
 		                        order < 0 ? old->at[i].name : now->at[k].name);
 		struct history_line line = {.path = path,
@@ -130,22 +131,19 @@ static void add_names(struct history_listing *l, const struct history_line *dir,
 		if (line.before.ino != line.after.ino ||
 		    line.before.version != line.after.version || S_ISDIR(line.after.mode))
 			history_listing_add(l, &line);
-		free(path);
 	}
 }
 
 static int expand_line(struct cluster *cluster, struct history_listing *l, struct history_line dir,
                        size_t most)
 {
-	struct dir_list old = {0}, now = {0};
+	SCOPED(dir_list_free) struct dir_list old = {0}, now = {0};
 	int rc = list_side(cluster, &dir.before, dir.from, most, &old);
 
 	if (rc == 0)
 		rc = list_side(cluster, &dir.after, dir.to, most, &now);
 	if (rc == 0)
 		add_names(l, &dir, &old, &now);
-	dir_list_free(&old);
-	dir_list_free(&now);
 	/* Skip an unreadable directory: the listing has only what the certificate may see. */
 	if (rc == -EACCES)
 		return 0;

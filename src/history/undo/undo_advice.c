@@ -172,7 +172,7 @@ void undo_advise_revert(const struct undo *u, undo_revert_cb *cb, void *ctx)
 	const struct history_found *g = &u->part;
 	const uint64_t from =
 	        u->gap.from != 0 && (g->n == 0 || u->gap.from < g->from) ? u->gap.from : g->from;
-	struct dir_list places = {0};
+	SCOPED(dir_list_free) struct dir_list places = {0};
 
 	if (u->key != NULL)
 		add_place(&places, u->key);
@@ -192,7 +192,6 @@ void undo_advise_revert(const struct undo *u, undo_revert_cb *cb, void *ctx)
 		                                     .command = is_before ? g->number : 0},
 		                cb, ctx);
 	}
-	dir_list_free(&places);
 }
 
 struct lost_number {
@@ -207,11 +206,10 @@ static int note_covering_change(const struct past_change *c, void *lost_number)
 
 	if (c->is_sampled && c->path.len > 0 && c->first_index <= lost->number &&
 	    lost->number < c->stamp.index) {
-		char *key = mem_strndup(c->path.p, c->path.len);
+		SCOPED(mem_free_text) char *key = mem_strndup(c->path.p, c->path.len);
 
 		add_place(&lost->places, key);
 		lost->from = c->from;
-		free(key);
 	}
 	return 0;
 }

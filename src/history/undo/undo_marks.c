@@ -16,10 +16,10 @@ struct mark {
 
 static void change_mark(struct cluster *cluster, enum fs_op_kind kind, struct mark mark)
 {
+	SCOPED(mem_free_text)
 	char *name = mem_printf(MARK_PREFIX "%" PRIu64 "-%" PRIx32, mark.number, mark.command);
 
 	(void)cluster_ask(cluster, &(struct fs_op){kind, .past.name = fs_str_of(name)}, NULL);
-	free(name);
 }
 
 struct marks {

@@ -39,7 +39,7 @@ static int ask_page(struct undo *u, struct questions *all, size_t *i)
 {
 	struct fs_op op = {FS_OP_PAST_COMPARE, .past.from = all->at[*i].point};
 	struct fs_result result;
-	struct buf pairs = {0};
+	SCOPED(buf_free) struct buf pairs = {0};
 	const size_t first = *i;
 	size_t end = first;
 	struct reader r;
@@ -56,7 +56,6 @@ static int ask_page(struct undo *u, struct questions *all, size_t *i)
 	r = reader_of(result.data, result.data_len);
 	while (rc == 0 && *i < end && restore_verdict_next(&r, &all->at[*i].verdict))
 		all->at[(*i)++].index = result.index;
-	buf_free(&pairs);
 	return rc == 0 && *i == first ? RFS_EPROTO : rc;
 }
 

@@ -141,7 +141,7 @@ static int ignore_change(const struct past_change *, void *)
 static int list_former_off_paths(struct undo *u)
 {
 	const struct access_table *t = u->rights.table;
-	struct text_list paths = {0};
+	SCOPED(text_list_free) struct text_list paths = {0};
 	const struct history_query q = {u->key != NULL ? u->key : "", u->part.from, PAST_NOW,
 	                                .off_paths = &paths};
 	const int rc =
@@ -150,7 +150,6 @@ static int list_former_off_paths(struct undo *u)
 	for (size_t i = 0; i < paths.n; i++)
 		if (history_find_off_dir(t, paths.at[i]) == NULL)
 			text_list_add(&u->former_off_paths, "%s", paths.at[i]);
-	text_list_free(&paths);
 	return rc == 0 ? 0 : cluster_explain_history(u->cluster, q.key, rc, false, &u->failure);
 }
 
@@ -288,7 +287,7 @@ static void compare_with_then(struct undo *u, struct tree_name *dir)
 	const uint64_t point = undo_name(dir)->then_point, ino = undo_name(dir)->is_changed
 	                                                                 ? undo_name(dir)->then_ino
 	                                                                 : dir->file->attr.ino;
-	struct dir_list list = {0};
+	SCOPED(dir_list_free) struct dir_list list = {0};
 	int rc = 0;
 
 	TREES_EACH_CHILD (child, dir)
@@ -306,7 +305,6 @@ static void compare_with_then(struct undo *u, struct tree_name *dir)
 	TREES_EACH_CHILD (child, dir)
 		undo_name(child)->then_point =
 		        undo_name(child)->then_point != 0 ? undo_name(child)->then_point : point;
-	dir_list_free(&list);
 	if (rc != 0 && rc != -ENOTDIR)
 		undo_fail(u, dir, rc);
 }

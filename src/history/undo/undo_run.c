@@ -166,7 +166,7 @@ static size_t put_part(const struct undo *u, struct buf *b)
 /* A directory could not be removed, because another client created a file in it. Report that file. */
 static int fail_not_empty(struct undo *u, const struct tree_step *step)
 {
-	struct dir_list list = {0};
+	SCOPED(dir_list_free) struct dir_list list = {0};
 	const char *found = "";
 	char *key;
 	int rc;
@@ -178,7 +178,6 @@ static int fail_not_empty(struct undo *u, const struct tree_step *step)
 	key = mem_printf("%s/%s", step->key, found);
 	rc = undo_fail_changed(u, key);
 	free(key);
-	dir_list_free(&list);
 	return rc;
 }
 
@@ -280,7 +279,7 @@ int undo_send(struct undo *u)
 	 * after an interruption. The mark is needed even if the undo is sent as one atomic operation: if the user
 	 * interrupts raftctl while raftctl waits for the reply, the outcome is unknown. */
 	const bool marks = u->limits != &direct && u->number != 0;
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 	int rc;
 
 	rfs_check(u->failure.code == 0 && u->limits != NULL);
@@ -298,7 +297,6 @@ int undo_send(struct undo *u)
 			rc = send_part(u, &b);
 	}
 	(void)progress_end(u->plan.user.progress);
-	buf_free(&b);
 	undo_unstage_files(u);
 	if (rc == 0 && u->number != 0 && (marks || u->history.n_names > 0))
 		undo_unmark_unfinished(u, false);
@@ -310,7 +308,7 @@ int undo_send(struct undo *u)
 
 int undo_plan(struct undo *u)
 {
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 
 	if (undo_check(u) != 0)
 		return u->failure.code;
@@ -320,6 +318,5 @@ int undo_plan(struct undo *u)
 	u->is_atomic = put_part(u, &b) == u->trees.n_steps;
 	if (!u->is_atomic)
 		u->limits = &small;
-	buf_free(&b);
 	return 0;
 }

@@ -123,7 +123,7 @@ static bool is_unkept_key(const struct undo *u, const char *name)
 size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
 {
 	char path[KEY_TABLE_PATH_BYTES_MAX + 1];
-	struct dir_list list = {0};
+	SCOPED(dir_list_free) struct dir_list list = {0};
 	struct fs_attr table;
 	size_t n, n_added = 0;
 	int rc;
@@ -146,7 +146,6 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
 		if (n_added++ == 0)
 			(void)undo_add_key(u, path, PAST_NOW, NULL);
 	}
-	dir_list_free(&list);
 	return n;
 }
 
@@ -166,7 +165,7 @@ static bool is_closed(const struct undo *u, const struct tree_name *dir)
 static void list_dir(struct undo *u, struct tree_name *dir)
 {
 	const struct tree_file *f = dir->file;
-	struct dir_list list = {0};
+	SCOPED(dir_list_free) struct dir_list list = {0};
 	int rc;
 
 	if (u->failure.code != 0)
@@ -181,7 +180,6 @@ static void list_dir(struct undo *u, struct tree_name *dir)
 		if (dir->parent != NULL || !history_is_report(fs_str_of(list.at[i].name)))
 			(void)add_name(u, dir, list.at[i].name, &list.at[i].attr,
 			               undo_file(f)->point, false);
-	dir_list_free(&list);
 	dir->is_listed = rc == 0;
 	if (rc == RFS_ENOTKEPT) {
 		dir->is_skipped = true;

@@ -10,6 +10,7 @@
 #include <linux/in6.h> /* must follow netinet/in.h */
 #include <string.h>
 #include <unistd.h>
+#include "../../base/files.h"
 #include "../../base/network/listen.h"
 
 /* To find the source address of the default route, this file asks the kernel for the route to these addresses. They are
@@ -52,7 +53,7 @@ static bool find_source_address(const char *host, char ip[NI_MAXHOST])
 	for (const struct addrinfo *a = targets; a != NULL && !found; a = a->ai_next) {
 		struct sockaddr_storage source = {0};
 		socklen_t size = sizeof(source);
-		int fd = socket(a->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+		SCOPED(files_close) int fd = socket(a->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
 		if (fd < 0)
 			continue;
@@ -63,7 +64,6 @@ static bool find_source_address(const char *host, char ip[NI_MAXHOST])
 		found = connect(fd, a->ai_addr, a->ai_addrlen) == 0 &&
 		        getsockname(fd, (struct sockaddr *)&source, &size) == 0 &&
 		        format_ip((struct sockaddr *)&source, ip);
-		(void)close(fd);
 	}
 	freeaddrinfo(targets);
 	return found;

@@ -108,7 +108,7 @@ int host_backups_rehearse(const struct host *h, const struct backup_choices *c, 
 {
 	const bool has_agent = getenv("SSH_AUTH_SOCK") != NULL;
 	char **own = environ, **nightly;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	size_t n = 0;
 	int rc;
 
@@ -125,7 +125,6 @@ int host_backups_rehearse(const struct host *h, const struct backup_choices *c, 
 		rc = explain_rehearsal(what, rc, has_agent, err);
 	environ = own;
 	free(nightly);
-	buf_free(&text);
 	return rc;
 }
 
@@ -145,7 +144,7 @@ int host_backups_check_keys(const struct host *h, const struct backup_choices *c
 int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err)
 {
 	struct cluster *client = host_connect(h, err);
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 	const struct survey *s;
 	int rc = 0;
 
@@ -166,6 +165,5 @@ int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err)
 		                 "%s, where age is not installed. First run this there: apt "
 		                 "install age. To continue anyway, add --yes",
 		                 (const char *)names.data);
-	buf_free(&names);
 	return rc;
 }

@@ -62,7 +62,7 @@ static int set_config(const struct host *h, struct backup_target *to, const char
 static int find_config(const struct host *h, const struct backup_choices *c,
                        struct backup_target *to, struct rfs_err *err)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = 0;
 
 	if (c->rclone_config != NULL)
@@ -81,7 +81,6 @@ static int find_config(const struct host *h, const struct backup_choices *c,
 		(void)strsep(&rest, "\n");
 		rc = set_config(h, to, rest != NULL ? strsep(&rest, "\n") : "rclone.conf", err);
 	}
-	buf_free(&text);
 	return rc;
 }
 
@@ -207,7 +206,7 @@ int host_target_send(const struct host *h, const struct backup_plan *plan, const
 {
 	const struct backup_target *to = &plan->target;
 	const struct rclone r = rclone_for(h, to);
-	char *path = mem_printf("%s/%s", plan->dir, made->text);
+	SCOPED(mem_free_text) char *path = mem_printf("%s/%s", plan->dir, made->text);
 	struct backup_list list = {0};
 	int rc;
 
@@ -216,7 +215,6 @@ int host_target_send(const struct host *h, const struct backup_plan *plan, const
 	        (to->is_write_once ||
 	         backup_remote_delete_partial(&r, to->remote, maker, err) == 0) &&
 	        backup_remote_send(&r, to->remote, path, made, !to->is_write_once, err) == 0;
-	free(path);
 	if (!result->is_sent)
 		return err->code;
 	dialog_report(h->dialog, "copied the backup to %s, and verified the copy", to->remote);

@@ -51,7 +51,7 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 int host_policy_fetch(const struct host *h, uint64_t timeout_ms, struct backup_policy *policy,
                       struct rfs_err *err)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = call_cluster(h, timeout_ms, &(struct fs_op){.kind = FS_OP_BACKUP_POLICY_GET},
 	                      &text, err);
 
@@ -59,7 +59,6 @@ int host_policy_fetch(const struct host *h, uint64_t timeout_ms, struct backup_p
 		rc = backup_policy_parse(policy, text.data, text.len)
 		             ? 0
 		             : rfs_err_set(err, RFS_EVERSION, "their format is unknown");
-	buf_free(&text);
 	if (rc != 0)
 		return rfs_err_prefix(err, "cannot read the cluster's backup settings");
 	*err = (struct rfs_err){0};

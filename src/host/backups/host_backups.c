@@ -155,7 +155,7 @@ static void describe_dropped_keys(const struct buf *before, const struct buf *af
 static int confirm_plan(const struct host *h, const struct buf *old_keys,
                         const struct backup_plan *plan, bool may_ask, struct rfs_err *err)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = 0;
 
 	describe_deletions(h, plan, &text);
@@ -165,7 +165,6 @@ static int confirm_plan(const struct host *h, const struct buf *old_keys,
 	else if (text.len > 0 &&
 	         dialog_confirm(h->dialog, NULL, "%s", (const char *)text.data) != 0)
 		rc = rfs_err_set(err, -ECANCELED, "nothing was changed");
-	buf_free(&text);
 	return rc;
 }
 
@@ -282,7 +281,7 @@ static int change_plan(const struct host *h, const struct backup_choices *c,
                        struct backup_plan *plan, struct backup_policy *policy, bool may_ask,
                        struct rfs_err *err)
 {
-	struct buf old_keys = {0};
+	SCOPED(buf_free) struct buf old_keys = {0};
 	int rc;
 
 	backup_plan_follow(plan, policy);
@@ -299,12 +298,11 @@ static int change_plan(const struct host *h, const struct backup_choices *c,
 		dialog_report(h->dialog, "warning: %s", err->msg);
 		rc = 0;
 	}
-	if (rc == 0 && may_ask)
-		rc = host_target_choose(h, c, plan, err);
-	if (rc == 0)
-		rc = confirm_plan(h, &old_keys, plan, may_ask, err);
-	buf_free(&old_keys);
-	return rc;
+	if (rc != 0)
+		return rc;
+	if (may_ask && (rc = host_target_choose(h, c, plan, err)) != 0)
+		return rc;
+	return confirm_plan(h, &old_keys, plan, may_ask, err);
 }
 
 int host_backups_switch(const struct host *h, const struct backup_choices *c, bool on, bool may_ask,

@@ -118,7 +118,7 @@ int host_write_cluster_file(const struct host *h, struct rfs_err *err)
 {
 	char path[PATH_MAX], link[PATH_MAX];
 	const struct config_node node = host_get_node(h);
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc;
 
 	(void)host_config_path(h, HOST_CLUSTER_FILE, path);
@@ -141,11 +141,9 @@ int host_write_cluster_file(const struct host *h, struct rfs_err *err)
 	if (h->api_port != 0)
 		buf_printf(&text, "api_host = \"%s\"\napi_port = %u\n", config_listen_host(&node),
 		           h->api_port);
-	rc = host_put_page_settings(h, &text, err);
-	if (rc == 0)
-		rc = host_write_file(path, (const char *)text.data, err);
-	buf_free(&text);
-	return rc;
+	if ((rc = host_put_page_settings(h, &text, err)) != 0)
+		return rc;
+	return host_write_file(path, (const char *)text.data, err);
 }
 
 /* ---- deleting ---- */

@@ -73,7 +73,7 @@ bool host_name_unit(const struct host *h, enum host_program program, char unit[H
 
 bool host_name_mount_unit(const char *path, char unit[HOST_UNIT_BYTES])
 {
-	struct buf name = {0};
+	SCOPED(buf_free) struct buf name = {0};
 	int n;
 
 	for (const char *p = path + 1; *p != '\0'; p++) {
@@ -88,7 +88,6 @@ bool host_name_mount_unit(const char *path, char unit[HOST_UNIT_BYTES])
 	}
 	buf_put_u8(&name, 0);
 	n = snprintf(unit, HOST_UNIT_BYTES, HOST_MOUNT_UNIT "%s.service", (const char *)name.data);
-	buf_free(&name);
 	return n < HOST_UNIT_BYTES;
 }
 
@@ -332,7 +331,7 @@ int host_get_service_options(const char *path, char options[HOST_ALL_OPTIONS_BYT
 {
 	char unit[HOST_UNIT_BYTES], environment[HOST_ALL_OPTIONS_BYTES];
 	char *argv[] = {"systemctl", "show", "--value", "--property=Environment", unit, NULL};
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 	int code = 0;
 
 	(void)host_name_mount_unit(path, unit);
@@ -347,7 +346,6 @@ int host_get_service_options(const char *path, char options[HOST_ALL_OPTIONS_BYT
 	put_variable(&list, environment, "MORE_OPTIONS=");
 	buf_put_u8(&list, 0);
 	(void)snprintf(options, HOST_ALL_OPTIONS_BYTES, "%s", (const char *)list.data);
-	buf_free(&list);
 	return 0;
 }
 

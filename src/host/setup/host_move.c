@@ -212,7 +212,7 @@ static int write_contacts(const struct host *h, const struct config_node *contac
                           struct rfs_err *err)
 {
 	char address[CONFIG_ENDPOINT_BYTES], path[PATH_MAX];
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = host_begin_node_user(h, err);
 
 	for (size_t i = 0; i < n; i++) {
@@ -228,7 +228,6 @@ static int write_contacts(const struct host *h, const struct config_node *contac
 	         errno != ENOENT)
 		rc = host_errno(err, "delete", path);
 	host_end_node_user();
-	buf_free(&text);
 	return rc;
 }
 

@@ -20,14 +20,13 @@
 /* Returns the entries of the data directory that match `pattern`, sorted by name and so by the time of their move. */
 static glob_t list_moved(const struct host *h, const char *pattern)
 {
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 	glob_t found = {0};
 
 	for (const char *c = h->data_dir; *c != '\0'; c++)
 		buf_printf(&path, "%s%c", strchr("*?[\\", *c) != NULL ? "\\" : "", *c);
 	buf_printf(&path, "/%s", pattern);
 	(void)glob((const char *)path.data, 0, NULL, &found);
-	buf_free(&path);
 	return found;
 }
 

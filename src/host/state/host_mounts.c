@@ -72,7 +72,7 @@ void host_mount_options(const struct host *h, const char *path, char options[HOS
 {
 	const struct further_mount *m = host_find_further(h, path);
 	char dir[PATH_MAX];
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 
 	if (geteuid() == 0)
 		append_option(&list, "allow_other");
@@ -82,5 +82,4 @@ void host_mount_options(const struct host *h, const char *path, char options[HOS
 		buf_printf(&list, ",saved=%s", host_saved_copy_path(h, path, dir));
 	(void)snprintf(options, HOST_OPTIONS_BYTES, "%s",
 	               list.len > 0 ? (const char *)list.data : "defaults");
-	buf_free(&list);
 }

@@ -85,7 +85,7 @@ static bool print_tolerance(const struct host *h, const struct survey *s)
 	const struct wire_member *m = survey_member_of(view_members(s), h->id);
 	const struct tolerance now = tolerance_of_survey(s), after = tolerance_without(s, h->id);
 	struct wire_admin standbys;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (wire_member_is_standby(m))
 		print_loss_of_standby(h, s);
@@ -108,7 +108,6 @@ static bool print_tolerance(const struct host *h, const struct survey *s)
 	}
 	tolerance_describe(&after, &text);
 	dialog_report(h->dialog, "- without node %llu, %s", ull(h->id), (const char *)text.data);
-	buf_free(&text);
 	if (after.voters == 2)
 		dialog_report(h->dialog, "- warning: then %s", warnings_of_two_voters(s, h->id));
 	if (!h->is_witness)

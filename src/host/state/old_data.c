@@ -236,7 +236,7 @@ static void print_found(const struct search *s)
 
 	old->code = probe_run(s, old, sizeof(*old), h->timeout_ms, probe_host);
 	for (size_t i = 0; i < old->n; i++) {
-		struct buf text = {0};
+		SCOPED(buf_free) struct buf text = {0};
 
 		old_data_describe(&old->items[i], &text);
 		if (old->items[i].may_need_merge)
@@ -259,7 +259,6 @@ static void print_found(const struct search *s)
 			host_suggest(h, old_data_delete_command(&old->items[i]).text,
 			             "warning: %s. If you no longer need this data, run",
 			             (const char *)text.data);
-		buf_free(&text);
 	}
 	if (old->code != 0)
 		dialog_report(h->dialog, "warning: cannot search this host for old backups: %s",

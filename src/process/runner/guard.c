@@ -352,7 +352,7 @@ static void start_children(struct guard *g, int channel, const int bystander_end
 }
 
 [[noreturn]] void guard_run(const struct runner_command *command, int channel,
-                         const int bystander_ends[2])
+                            const int bystander_ends[2])
 {
 	struct guard g = {.command = command,
 	                  .raftctl_group = getpgrp(),

@@ -35,6 +35,6 @@ struct guard_report {
  * SOCK_SEQPACKET socket to raftctl. `bystander_ends` is the socket pair for bystander_start(); raftctl reads
  * bystander_ends[0]. */
 [[noreturn]] void guard_run(const struct runner_command *command, int channel,
-                         const int bystander_ends[2]);
+                            const int bystander_ends[2]);
 
 #endif

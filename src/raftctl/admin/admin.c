@@ -62,7 +62,7 @@ void ctl_list_rule(struct buf *list, const struct access_rule *rule)
 int ctl_confirm_lost_rules(struct ctl *ctl, const struct access_table *t, uint64_t subject,
                            const char *action, const char *name)
 {
-	struct buf rules = {0};
+	SCOPED(buf_free) struct buf rules = {0};
 	int status = CTL_DONE;
 
 	for (size_t i = 0; i < t->n_rules; i++)
@@ -71,6 +71,5 @@ int ctl_confirm_lost_rules(struct ctl *ctl, const struct access_table *t, uint64
 	if (rules.len > 0)
 		status = ctl_confirm(ctl, "%s %s also deletes its rules: %s", action, name,
 		                              (const char *)rules.data);
-	buf_free(&rules);
 	return status;
 }

@@ -63,12 +63,11 @@ int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
 
 int cert_get_rights(struct ctl *ctl, struct access_table **rights)
 {
-	struct buf bytes = {0};
+	SCOPED(buf_free) struct buf bytes = {0};
 	int status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &bytes);
 
 	if (status == CTL_DONE && (*rights = access_decode(bytes.data, bytes.len)) == NULL)
 		status = ctl_error(ctl, CTL_NO,
 		                   "the access rules in the leader's reply are damaged");
-	buf_free(&bytes);
 	return status;
 }

@@ -218,8 +218,7 @@ static int join_groups(struct ctl *ctl, const struct cert_name *who, const char 
 	struct access_change c = {ACCESS_JOIN,
 	                          {cert_caller(who, "").id, .name = fs_str_of(who->name)}};
 	struct fs_op op = {.kind = FS_OP_GROUPS_SET};
-	struct buf changes = {0};
-	int status;
+	SCOPED(buf_free) struct buf changes = {0};
 
 	if (tls_context_name(ctl->connection->tls)->role < CERT_ADMIN)
 		return ctl_error(ctl, CTL_REFUSED,
@@ -232,9 +231,7 @@ static int join_groups(struct ctl *ctl, const struct cert_name *who, const char 
 	}
 	op.groups.changes = changes.data;
 	op.groups.changes_len = (uint32_t)changes.len;
-	status = cert_call(ctl, &op, NULL);
-	buf_free(&changes);
-	return status;
+	return cert_call(ctl, &op, NULL);
 }
 
 static int create_by_hand(struct creation *c, const char *authority, int days)

@@ -10,7 +10,7 @@
 
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
 {
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 
 	if (roster_name_old_certs(r, &names))
 		ctl_warn(ctl,
@@ -19,7 +19,6 @@ void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
 		         "authority's key, such as a removed node. For each certificate, run "
 		         "'raftctl cert renew DIR' on its host.",
 		         (const char *)names.data);
-	buf_free(&names);
 }
 
 static void put_host(const struct roster *r, const struct roster_host *h, const char *groups,

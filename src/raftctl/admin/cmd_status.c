@@ -42,14 +42,13 @@ static void print_table(const struct ctl *ctl, const struct survey *s)
 static void print_hosts(const struct ctl *ctl, const struct survey *s,
                         const struct mount_list *mounts)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	host_table_put(s, mounts, ctl_has_option(ctl, OPT_MOUNTS), &text);
 	if (text.len > 0 && cluster_is_limited(ctl->cluster))
 		buf_printf(&text, LIMITED_NOTE);
 	if (text.len > 0)
 		(void)printf("\n%.*s\n", (int)text.len, (const char *)text.data);
-	buf_free(&text);
 }
 
 static bool has_history(const struct wire_status *st)
@@ -82,7 +81,7 @@ static void put_store_checks(struct buf *out, const struct survey *s)
 {
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	const size_t n = survey_sort_nodes(s, nodes);
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	for (size_t i = 0; i < n; i++) {
 		const struct wire_status *st = &nodes[i]->status;
@@ -100,7 +99,6 @@ static void put_store_checks(struct buf *out, const struct survey *s)
 	if (text.len > 0)
 		buf_printf(out, "last successful store check:%.*s\n", (int)text.len,
 		           (const char *)text.data);
-	buf_free(&text);
 }
 
 /* Like put_store_checks(), but names the nodes only if a store is damaged or has not been checked. */

@@ -220,7 +220,7 @@ static int copy_groups(struct ctl *ctl, const struct roster_host *h, char out[RO
 {
 	const uint64_t id = access_id_of_key(h->key);
 	struct own_rights rights;
-	struct buf groups = {0};
+	SCOPED(buf_free) struct buf groups = {0};
 	bool is_closed;
 	size_t len;
 	int rc = own_rights_get(ctl->cluster, &rights);
@@ -230,7 +230,6 @@ static int copy_groups(struct ctl *ctl, const struct roster_host *h, char out[RO
 		                 rfs_strerror(rc));
 	ctl_put_groups(rights.table, h, &groups);
 	len = (size_t)snprintf(out, ROSTER_GROUPS_BYTES, "%s", (const char *)groups.data);
-	buf_free(&groups);
 	for (size_t i = 0; i < rights.table->n_rules; i++) {
 		const struct access_rule *rule = &rights.table->rules[i];
 

@@ -44,7 +44,7 @@ __attribute__((format(printf, 2, 3))) static void set_place(struct reading *r, c
 __attribute__((format(printf, 2, 3))) static int report(struct reading *r, const char *fmt, ...)
 {
 	char reason[sizeof(r->err->msg)];
-	struct buf shown = {0};
+	SCOPED(buf_free) struct buf shown = {0};
 	va_list ap;
 
 	va_start(ap, fmt);
@@ -53,7 +53,6 @@ __attribute__((format(printf, 2, 3))) static int report(struct reading *r, const
 	text_put_escaped(&shown, reason, strlen(reason));
 	(void)rfs_err_set(r->err, RFS_ECONFIG, "%s: %s: %.*s", r->path, r->place, (int)shown.len,
 	                  (const char *)shown.data);
-	buf_free(&shown);
 	return RFS_ECONFIG;
 }
 

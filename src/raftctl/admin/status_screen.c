@@ -367,7 +367,7 @@ static void put_raft(struct buf *out, const struct status_screen *sc)
 	                                        {0}};
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	const size_t n = survey_sort_nodes(sc->survey, nodes);
-	struct buf cells = {0};
+	SCOPED(buf_free) struct buf cells = {0};
 
 	for (size_t i = 0; i < n; i++) {
 		ctl_put_node_cells(&cells, nodes[i], "id\tterm\tlast\tcommit\tapplied\tdigest\t");
@@ -378,7 +378,6 @@ static void put_raft(struct buf *out, const struct status_screen *sc)
 	}
 	buf_printf(out, "\n");
 	layout_put_table(out, sc->terminal, columns, (const char *)cells.data);
-	buf_free(&cells);
 }
 
 /* ---- notes ---- */

@@ -15,13 +15,12 @@ static void put_line(struct buf *out, const char *label, struct buf *text)
 
 void backup_status_put_lines(const struct survey *s, struct buf *out)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	backup_status_describe(s, &text);
 	put_line(out, "backup", &text);
 	if (backup_status_describe_copy(s, &text))
 		put_line(out, "backup copy", &text);
-	buf_free(&text);
 }
 
 json_t *backup_status_newest_json(const struct survey *s)

@@ -11,7 +11,7 @@
 static void print_message(const struct ctl *ctl, const char *text, const char *end,
                           const char *next)
 {
-	struct buf line = {0}, wrapped = {0};
+	SCOPED(buf_free) struct buf line = {0}, wrapped = {0};
 
 	buf_printf(&line, "raftctl: ");
 	if (ctl->place != NULL) {
@@ -25,8 +25,6 @@ static void print_message(const struct ctl *ctl, const char *text, const char *e
 	for (char *rest = (char *)line.data; ctl->message_columns > 0 && rest != NULL;)
 		layout_put_wrapped(&wrapped, "", next, strsep(&rest, "\n"), ctl->message_columns);
 	(void)fputs((const char *)wrapped.data, stderr);
-	buf_free(&wrapped);
-	buf_free(&line);
 }
 
 static void print_text_of(const struct ctl *ctl, const struct failure *f, bool may_be_pasted)
@@ -39,13 +37,12 @@ static void print_text_of(const struct ctl *ctl, const struct failure *f, bool m
 
 static void print_offer(const struct ctl *ctl, const char *text, const char *command)
 {
-	struct buf shown = {0};
+	SCOPED(buf_free) struct buf shown = {0};
 
 	text_put_printable(&shown, text, strlen(text));
 	buf_put_u8(&shown, 0);
 	print_message(ctl, (const char *)shown.data, ":", LAYOUT_GUTTER);
 	text_print(stderr, "  %s\n", command);
-	buf_free(&shown);
 }
 
 __attribute__((format(printf, 3, 0))) static void

@@ -8,14 +8,13 @@ static bool has_failed;
 
 json_t *ctl_json_message(const void *text, size_t n)
 {
-	struct buf escaped = {0};
+	SCOPED(buf_free) struct buf escaped = {0};
 	json_t *message;
 
 	if (text_is_utf8(text, n))
 		return json_stringn(n > 0 ? text : "", n);
 	text_put_printable(&escaped, text, n);
 	message = json_stringn((const char *)escaped.data, escaped.len);
-	buf_free(&escaped);
 	return message;
 }
 

@@ -90,7 +90,7 @@ static void pad_line(struct buf *line, size_t column)
 /* Append a row to `out`, and cut `row` into its cells. */
 static void put_row(struct buf *out, const struct grid *g, char *row, size_t width)
 {
-	struct buf line = {0};
+	SCOPED(buf_free) struct buf line = {0};
 	const char *wrapped = "";
 	char *indent;
 	size_t column = 0;
@@ -116,14 +116,13 @@ static void put_row(struct buf *out, const struct grid *g, char *row, size_t wid
 	layout_put_wrapped(out, line.len > 0 ? (const char *)line.data : "", indent, wrapped,
 	                   MAX(width, column + LAYOUT_ROOM_MIN));
 	free(indent);
-	buf_free(&line);
 }
 
 void layout_put_table(struct buf *out, const struct terminal *t, const struct column *columns,
                       const char *cells)
 {
 	struct grid g = {.columns = columns};
-	struct buf rows = {0};
+	SCOPED(buf_free) struct buf rows = {0};
 
 	for (; columns[g.n].title != NULL; g.n++) {
 		terminal_put(&rows, t, TONE_STRONG, "%s", columns[g.n].title);
@@ -135,5 +134,4 @@ void layout_put_table(struct buf *out, const struct terminal *t, const struct co
 	fit_grid(&g, t->columns);
 	for (char *rest = (char *)rows.data; *rest != '\0';)
 		put_row(out, &g, strsep(&rest, "\n"), t->columns);
-	buf_free(&rows);
 }

@@ -34,7 +34,7 @@ __attribute__((format(printf, 4, 0))) static void
 print_offer(FILE *f, const struct terminal *t, const char *command, const char *fmt, va_list ap)
 {
 	struct failure offer = {0};
-	struct buf line = {0}, out = {0};
+	SCOPED(buf_free) struct buf line = {0}, out = {0};
 
 	(void)failure_voffer(&offer, -EINVAL, command, fmt, ap);
 	terminal_put(&line, t, TONE_PLAIN, "%s:", offer.text);
@@ -45,8 +45,6 @@ print_offer(FILE *f, const struct terminal *t, const char *command, const char *
 	buf_printf(&out, "  ");
 	terminal_put(&out, t, TONE_STRONG, "%s", command);
 	(void)fprintf(f, "%s\n", (const char *)out.data);
-	buf_free(&out);
-	buf_free(&line);
 	failure_free(&offer);
 }
 

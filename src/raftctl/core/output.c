@@ -35,7 +35,7 @@ void ctl_put_table(struct buf *out, const char *cells)
 
 void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	char *key;
 
 	if (text_is_utf8(p, n)) {
@@ -46,7 +46,6 @@ void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t 
 	base64_put(&text, p, n);
 	rfs_check(json_object_set_new(object, key, json_stringn((char *)text.data, text.len)) == 0);
 	free(key);
-	buf_free(&text);
 }
 
 json_t *ctl_json_with_path(const char *name, const char *path, json_t *rest)

@@ -94,12 +94,11 @@ void terminal_put_raw(struct buf *out, const struct terminal *t, enum tone tone,
 
 void terminal_put(struct buf *out, const struct terminal *t, enum tone tone, const char *fmt, ...)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	va_list ap;
 
 	va_start(ap, fmt);
 	text_put_vformat(&text, fmt, ap);
 	va_end(ap);
 	terminal_put_raw(out, t, tone, text.data, text.len);
-	buf_free(&text);
 }

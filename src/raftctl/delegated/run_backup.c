@@ -148,12 +148,10 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 int run_backup(struct ctl *ctl)
 {
 	const struct backup_choices choices = ctl_backup_choices(ctl);
-	struct buf recipients = {0};
+	SCOPED(buf_free) struct buf recipients = {0};
 	struct rfs_err err = {0};
-	int status = age_parse_recipients(&recipients, &choices.encrypt_to, &err) == 0
-	                     ? make_backup(ctl, &recipients)
-	                     : ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 
-	buf_free(&recipients);
-	return status;
+	return age_parse_recipients(&recipients, &choices.encrypt_to, &err) == 0
+	               ? make_backup(ctl, &recipients)
+	               : ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 }

@@ -15,7 +15,7 @@
 
 static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *attr)
 {
-	struct dir_list all = {0};
+	SCOPED(dir_list_free) struct dir_list all = {0};
 	int rc = 0;
 
 	if (S_ISDIR(attr->mode))
@@ -24,7 +24,6 @@ static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *at
 		dir_list_add(&all, fs_str_of(key), attr);
 	if (rc == 0)
 		ctl_print_dir(ctl, &all, true);
-	dir_list_free(&all);
 	return rc == 0 ? CTL_DONE : ctl_failed(ctl, key, rc, false);
 }
 

@@ -55,7 +55,7 @@ static int read_whole(struct deploy *d, const char *path, struct buf *text, stru
 static int add_file(struct deploy *d, const char *path)
 {
 	struct rfs_err err = {0};
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int rc = read_whole(d, path, &text, &err) == 0
 	                 ? 0
 	                 : failure_set(&d->x->failure, RFS_ECONFIG, "--exclude-from %s: %s", path,
@@ -72,7 +72,6 @@ static int add_file(struct deploy *d, const char *path)
 		line = end + gap;
 		free(place);
 	}
-	buf_free(&text);
 	return rc;
 }
 

@@ -114,12 +114,11 @@ static json_t *patterns_json(const struct text_list *patterns)
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < patterns->n; i++) {
-		struct buf shown = {0};
+		SCOPED(buf_free) struct buf shown = {0};
 
 		text_put_escaped(&shown, patterns->at[i], strlen(patterns->at[i]));
 		buf_put_u8(&shown, '\0');
 		(void)json_array_append_new(list, json_string((const char *)shown.data));
-		buf_free(&shown);
 	}
 	return list;
 }

@@ -22,7 +22,7 @@ static void put_summary(struct buf *out, const struct terminal *t, const struct 
 static void put_remark(struct buf *out, const struct terminal *t, const char *indent,
                        const char *label, const char *remark)
 {
-	struct buf first = {0}, next = {0}, text = {0};
+	SCOPED(buf_free) struct buf first = {0}, next = {0}, text = {0};
 
 	buf_printf(&first, "%s%s# ", indent, label);
 	buf_printf(&next, "%*s# ", (int)(first.len - 2), "");
@@ -30,23 +30,19 @@ static void put_remark(struct buf *out, const struct terminal *t, const char *in
 	buf_put_u8(&text, 0);
 	layout_put_wrapped(out, (const char *)first.data, (const char *)next.data,
 	                   (const char *)text.data, t->columns);
-	buf_free(&first);
-	buf_free(&next);
-	buf_free(&text);
 }
 
 static void put_step(struct buf *out, const struct terminal *t, const struct advice *a)
 {
 	const char *indent = a->condition != NULL ? "    " : "  ";
 	const char *label = a->begins_branch ? "next: " : "then: ";
-	struct buf condition = {0};
+	SCOPED(buf_free) struct buf condition = {0};
 
 	if (a->begins_branch && a->condition != NULL) {
 		shell_put_explanation(&condition, a->condition);
 		buf_printf(&condition, ":");
 		layout_put_wrapped(out, "  only if ", LAYOUT_GUTTER, (const char *)condition.data,
 		                   t->columns);
-		buf_free(&condition);
 	}
 	for (size_t i = 0; i < a->n_remarks; i++)
 		put_remark(out, t, indent, a->command == NULL ? label : "", a->remarks[i]);
@@ -65,7 +61,7 @@ static bool needs_attention(enum finding_result result)
 /* A problem or a warning is a paragraph with a heading. Other findings are single lines. */
 static void put_finding(struct buf *out, const struct terminal *t, const struct finding *f)
 {
-	struct buf heading = {0}, text = {0};
+	SCOPED(buf_free) struct buf heading = {0}, text = {0};
 
 	terminal_put(&heading, t, tones[f->result], "%s:", report_result_name(f->result));
 	buf_printf(&heading, " %s", report_check_name(f->check));
@@ -82,8 +78,6 @@ static void put_finding(struct buf *out, const struct terminal *t, const struct 
 	}
 	for (size_t i = 0; i < f->n_steps; i++)
 		put_step(out, t, &f->steps[i]);
-	buf_free(&heading);
-	buf_free(&text);
 }
 
 static void put_findings(struct buf *out, const struct terminal *t, const struct report *r,

@@ -45,8 +45,7 @@ static int print_name(const struct diff *d, const struct history_line *line,
 {
 	const struct terminal *t = &d->terminal;
 	const char *verb = history_verb_name(line->verb);
-	struct buf action = {0}, rest = {0}, out = {0};
-	int rc;
+	SCOPED(buf_free) struct buf action = {0}, rest = {0}, out = {0};
 
 	terminal_put(&action, t, ctl_tone_of_verb(line->verb), "%s", verb);
 	buf_printf(&action, "%*s", (int)(strlen(KEY_INDENT) - strlen(verb)), "");
@@ -63,11 +62,7 @@ static int print_name(const struct diff *d, const struct history_line *line,
 		                   (const char *)rest.data, t->columns);
 	else
 		buf_printf(&out, "%s%s\n", (const char *)action.data, (const char *)rest.data);
-	rc = ctl_print_lines(d->ctl, &out, false);
-	buf_free(&action);
-	buf_free(&rest);
-	buf_free(&out);
-	return rc;
+	return ctl_print_lines(d->ctl, &out, false);
 }
 
 static int print_text(const struct diff *d, const struct history_line *line,

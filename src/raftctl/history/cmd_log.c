@@ -56,7 +56,7 @@ static void put_prefix(struct log *l, struct buf *b)
 {
 	const struct past_stamp *stamp = l->stamp;
 	const bool is_recent = llabs((int64_t)clock_real_ns() - stamp->date_ns) < RECENT_NS;
-	struct buf author = {0};
+	SCOPED(buf_free) struct buf author = {0};
 
 	terminal_put(b, &l->terminal, TONE_ACCENT, "%4" PRIu64, stamp->index);
 	buf_printf(b, "  %s  ",
@@ -64,7 +64,6 @@ static void put_prefix(struct log *l, struct buf *b)
 	history_put_host_and_user(&author, stamp);
 	put_column(l, b, author.data, author.len, &l->author_width);
 	put_column(l, b, stamp->program.p, stamp->program.len, &l->program_width);
-	buf_free(&author);
 }
 
 static void put_verb(const struct log *l, struct buf *b, enum history_verb verb)
@@ -79,7 +78,7 @@ static int print_change(const struct log *l, struct buf *prefix, struct buf *cha
 {
 	const char *left = (const char *)prefix->data, *right = (const char *)change->data;
 	const size_t columns = l->terminal.columns;
-	struct buf out = {0};
+	SCOPED(buf_free) struct buf out = {0};
 	int rc;
 
 	if (!l->terminal.is_for_person || layout_width(left) + layout_width(right) <= columns) {
@@ -89,7 +88,6 @@ static int print_change(const struct log *l, struct buf *prefix, struct buf *cha
 		layout_put_wrapped(&out, INDENT, INDENT "  ", right, columns);
 	}
 	rc = ctl_print_lines(l->ctl, &out, false);
-	buf_free(&out);
 	buf_free(prefix);
 	buf_free(change);
 	return rc;

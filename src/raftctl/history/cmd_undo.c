@@ -83,7 +83,7 @@ static void offer_revert(void *restoring, const struct undo_revert *v)
 	        r->u.options.touches ? "--touch" : NULL,
 	        v->outlook == REVERT_SKIPS_SOME ? "--skip-missing" : NULL,
 	        v->key[0] == '\0' ? "--force" : NULL);
-	struct buf others = {0};
+	SCOPED(buf_free) struct buf others = {0};
 
 	(void)ctl_report(r->ctl, v->failure);
 	for (size_t i = 0; i < MIN(v->others.n, OTHERS_SHOWN); i++)
@@ -105,7 +105,6 @@ static void offer_revert(void *restoring, const struct undo_revert *v)
 		        (const char *)others.data,
 		        is_before ? "the state before the command" : "the nearest earlier version",
 		        v->outlook == REVERT_REMOVES ? ", in which this key does not exist" : "");
-	buf_free(&others);
 }
 
 static void print_notices(struct restoring *r, bool is_by_key)
@@ -169,6 +168,7 @@ static int choose_extent(struct restoring *r)
 static int undo_found(struct restoring *r, bool is_by_key)
 {
 	struct undo *u = &r->u;
+	SCOPED(mem_free_text)
 	char *who = mem_strdup(u->part.who); /* choose_extent() may replace u->part */
 	int status;
 
@@ -185,7 +185,6 @@ static int undo_found(struct restoring *r, bool is_by_key)
 		status = restoring_run(r);
 	if (u->needs_revert)
 		undo_advise_revert(u, offer_revert, r);
-	free(who);
 	return status;
 }
 
@@ -269,13 +268,13 @@ static size_t print_recent(const struct recent *list, size_t chosen)
 		width = MAX(width, (int)strlen(list->at[i].found.who));
 	for (size_t i = 0; i < list->n; i++) {
 		const struct history_found *f = &list->at[i].found;
+		SCOPED(mem_free_text)
 		char *head = mem_printf("%s [%zu] %5" PRIu64 "  %s  %-*s", i == chosen ? "*" : " ",
 		                        i + 1, f->number,
 		                        shown_local_date(f->stamp.date_ns).text + skipped, width,
 		                        f->who);
 
 		rows += print_command(head, &list->at[i]);
-		free(head);
 	}
 	return rows;
 }

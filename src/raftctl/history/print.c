@@ -22,7 +22,7 @@ static void put_safe_lines(struct buf *safe, const struct buf *text)
 
 int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes)
 {
-	struct buf safe = {0};
+	SCOPED(buf_free) struct buf safe = {0};
 	const struct buf *out = escapes ? &safe : text;
 
 	if (escapes)
@@ -30,7 +30,6 @@ int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes)
 	if (out->len > 0 &&
 	    (fwrite(out->data, 1, out->len, stdout) != out->len || fflush(stdout) != 0))
 		ctl_note_stdout_error(ctl);
-	buf_free(&safe);
 	return ferror(stdout) == 0 ? 0 : -EPIPE;
 }
 
@@ -51,9 +50,8 @@ static enum tone tone_of_patch_line(const char *line, bool *is_in_hunk)
 
 int ctl_print_patch(struct ctl *ctl, const struct terminal *t, const struct buf *patch)
 {
-	struct buf safe = {0}, colored = {0};
+	SCOPED(buf_free) struct buf safe = {0}, colored = {0};
 	bool is_in_hunk = false;
-	int rc;
 
 	put_safe_lines(&safe, patch);
 	buf_put_u8(&safe, 0);
@@ -64,10 +62,7 @@ int ctl_print_patch(struct ctl *ctl, const struct terminal *t, const struct buf 
 		                 strlen(line));
 		buf_put_u8(&colored, '\n');
 	}
-	rc = ctl_print_lines(ctl, &colored, false);
-	buf_free(&colored);
-	buf_free(&safe);
-	return rc;
+	return ctl_print_lines(ctl, &colored, false);
 }
 
 enum tone ctl_tone_of_verb(enum history_verb verb)

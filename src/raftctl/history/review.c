@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../base/files.h"
 #include "../core/confirm.h"
 
 /* ---- listing lost and locked files ---- */
@@ -69,12 +70,11 @@ static bool can_ask(const struct ctl *ctl)
 /* Standard input has delivered the command's data, so the answer must come from the terminal itself. */
 static void reopen_terminal(void)
 {
-	const int tty = open("/dev/tty", O_RDONLY | O_CLOEXEC);
+	SCOPED(files_close) const int tty = open("/dev/tty", O_RDONLY | O_CLOEXEC);
 
 	if (tty < 0)
 		return;
 	(void)dup2(tty, STDIN_FILENO);
-	(void)close(tty);
 }
 
 static int confirm_risks(void *ctx, const struct plan *plan, struct failure *f)

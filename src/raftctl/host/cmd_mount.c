@@ -9,18 +9,15 @@
 
 static int add_mount(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
-	struct buf list = {0};
+	SCOPED(buf_free) struct buf list = {0};
 	const char *more;
-	int rc;
 
 	if (host_open_ready(h, err) != 0)
 		return err->code;
 	for (size_t i = 0; (more = ctl_args_repeated(&ctl->args, OPT_O, i)) != NULL; i++)
 		buf_printf(&list, "%s%s", i > 0 ? "," : "", more);
 	buf_put_u8(&list, 0);
-	rc = host_add_mount(h, ctl->args.operands[1], (const char *)list.data, err);
-	buf_free(&list);
-	return rc;
+	return host_add_mount(h, ctl->args.operands[1], (const char *)list.data, err);
 }
 
 static int remove_mount(struct ctl *ctl, struct host *h, struct rfs_err *err)

@@ -139,7 +139,7 @@ static struct shell_line repeat_behind_nat(void *ctl, const char *announced, boo
 static int print_error(const struct ctl *ctl, const struct rfs_err *err,
                        const struct buf *next_command)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int status;
 
 	if (err->code == -ECANCELED && err->msg[0] == '\0') /* see host_take_answer() */
@@ -149,7 +149,6 @@ static int print_error(const struct ctl *ctl, const struct rfs_err *err,
 	shell_put_explanation(&text, err->msg);
 	status = ctl_error(ctl, ctl_exit_of(err->code), "%s", (const char *)text.data);
 	(void)fputs((const char *)next_command->data, stderr);
-	buf_free(&text);
 	return status;
 }
 

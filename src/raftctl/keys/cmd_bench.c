@@ -109,10 +109,10 @@ static bool count_end(struct bench *b, const struct fs_result *r)
  * error, FS_OP_PUT creates an ordinary directory, or fails too. */
 static void create_dir(struct bench *b)
 {
-	char *key = mem_printf("%s/0", b->dir);
+	SCOPED(mem_free_text) char *key = mem_printf("%s/0", b->dir);
 	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
 	struct cluster_call create = {0};
-	struct buf steps = {0};
+	SCOPED(buf_free) struct buf steps = {0};
 
 	etcd_step_put(&steps, &(struct etcd_step){ETCD_PUT, .range.key = fs_str_of(key)});
 	op.etcd.steps = steps.data;
@@ -121,8 +121,6 @@ static void create_dir(struct bench *b)
 	op = (struct fs_op){FS_OP_PUT, FS_F_OWNED, .put.path = fs_str_of(key)};
 	(void)cluster_ask(b->ctl->cluster, &op, NULL);
 	cluster_call_end(&create);
-	buf_free(&steps);
-	free(key);
 }
 
 static void on_filled(void *ctx, const struct fs_result *r);

@@ -10,9 +10,8 @@
 /* Returns how many keys stay. */
 static size_t mention_table_keys(struct ctl *ctl, const char *key)
 {
-	struct dir_list left = {0};
+	SCOPED(dir_list_free) struct dir_list left = {0};
 	struct fs_attr table;
-	size_t n;
 
 	key += key[0] == '/';
 	if (cluster_list_table(ctl->cluster, key, &table, &left) == 0 && left.n > 0)
@@ -20,9 +19,7 @@ static size_t mention_table_keys(struct ctl *ctl, const char *key)
 		        "%s: %zu keys of etcd's API at or below this path stay, because they "
 		        "are in " KEY_TABLE_NAME ". The first is " KEY_TABLE_NAME "/%s",
 		        key, left.n, left.at[0].name);
-	n = left.n;
-	dir_list_free(&left);
-	return n;
+	return left.n;
 }
 
 /* Say which rules a recursive delete removes. If the rules are not known, the delete itself fails. */

@@ -100,7 +100,7 @@ static int list_key(struct ctl *ctl, const char *key, struct dir_list *d)
 static int ls_run(struct ctl *ctl)
 {
 	char key[FS_PATH_BYTES_MAX + 1];
-	struct dir_list d = {0};
+	SCOPED(dir_list_free) struct dir_list d = {0};
 	int status = ctl_take_folder(ctl, 0, key), rc;
 
 	if (status != CTL_DONE || (status = ctl_take_at(ctl)) != CTL_DONE)
@@ -110,7 +110,6 @@ static int ls_run(struct ctl *ctl)
 		status = ctl_failed(ctl, key, rc, false);
 	else
 		ctl_print_dir(ctl, &d, ctl_has_option(ctl, OPT_L));
-	dir_list_free(&d);
 	return status;
 }
 

@@ -33,14 +33,13 @@ static void print_use(const char *what, uint64_t used, uint64_t max)
 
 static void print_quotas_text(const struct fs_quota *q)
 {
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 
 	text_put_escaped(&path, q->path.p, q->path.len);
 	(void)printf("/%.*s", (int)path.len, (const char *)path.data);
 	print_use("bytes", q->bytes, q->bytes_max);
 	print_use("inodes", q->inodes, q->inodes_max);
 	(void)printf("\n");
-	buf_free(&path);
 }
 
 static json_t *json_of(const struct fs_quota *q)

@@ -84,19 +84,17 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 /* Add the files of the table of keys whose key or whose path starts with the prefix. */
 static int list_table(struct listing *l)
 {
-	struct dir_list files = {0};
+	SCOPED(dir_list_free) struct dir_list files = {0};
 	struct fs_attr table;
 	const int rc = cluster_list_table(l->ctl->cluster, "", &table, &files);
 
 	for (const struct dir_entry *e = files.at; e < files.at + files.n; e++) {
-		char *path = mem_printf(KEY_TABLE_NAME "/%s", e->name);
+		SCOPED(mem_free_text) char *path = mem_printf(KEY_TABLE_NAME "/%s", e->name);
 
 		if (text_has_prefix(path, l->prefix) ||
 		    key_table_begins_with(fs_str_of(e->name), fs_str_of(l->prefix)))
 			add_key(l, path, table.ino, &e->attr);
-		free(path);
 	}
-	dir_list_free(&files);
 	return rc;
 }
 
@@ -112,14 +110,13 @@ static size_t top_dir_len(const struct listing *l)
 static int list_keys(struct listing *l)
 {
 	const size_t n = top_dir_len(l);
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 	struct fs_attr attr;
 	int rc = cluster_resolve(l->ctl->cluster, l->prefix, n, &attr);
 
 	buf_put(&path, l->prefix, n);
 	if (rc == 0 && S_ISDIR(attr.mode) && !text_has_prefix(l->prefix, KEY_TABLE_NAME "/"))
 		rc = list_tree(l, &path, attr.ino);
-	buf_free(&path);
 	if (rc == 0 || rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP)
 		rc = list_table(l);
 	dir_list_sort(&l->keys);
@@ -133,7 +130,7 @@ static int list_keys(struct listing *l)
 static void print_key(struct listing *l, const char *key, const char *kind, const void *bytes,
                       size_t n)
 {
-	struct buf line = {0};
+	SCOPED(buf_free) struct buf line = {0};
 
 	l->printed++;
 	if (l->ctl->args.json) {
@@ -162,7 +159,6 @@ static void print_key(struct listing *l, const char *key, const char *kind, cons
 	buf_put_u8(&line, '\n');
 	if (fwrite(line.data, 1, line.len, stdout) != line.len)
 		ctl_note_stdout_error(l->ctl);
-	buf_free(&line);
 }
 
 /* Whether the key is too long for a request. Its value is then read by directory and name. */
@@ -262,11 +258,10 @@ static int print_all(struct listing *l, struct rfs_err *err)
 static int check_prefix(const struct ctl *ctl, const char *prefix)
 {
 	const char *slash = strrchr(prefix, '/');
+	SCOPED(mem_free_text)
 	char *folder = mem_strndup(prefix, slash != NULL ? (size_t)(slash - prefix) : 0);
-	int rc = slash != NULL ? ctl_check_key(ctl, folder) : 0;
 
-	free(folder);
-	return rc;
+	return slash != NULL ? ctl_check_key(ctl, folder) : 0;
 }
 
 static int list_and_print(struct listing *l)

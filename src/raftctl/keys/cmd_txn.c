@@ -111,7 +111,7 @@ static int parse_line(struct transaction *t, unsigned line, const char *text)
 {
 	const char *const outer_place = t->ctl->place;
 	struct rfs_err err = {0};
-	struct buf place = {0};
+	SCOPED(buf_free) struct buf place = {0};
 	int status = CTL_DONE;
 	struct words w;
 
@@ -125,7 +125,6 @@ static int parse_line(struct transaction *t, unsigned line, const char *text)
 		words_free(&w);
 	}
 	t->ctl->place = outer_place;
-	buf_free(&place);
 	return status;
 }
 
@@ -230,7 +229,7 @@ static int run_transaction(const struct transaction *t)
 static int txn_run(struct ctl *ctl)
 {
 	struct transaction *t = mem_zalloc(sizeof(*t));
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	int status;
 
 	t->ctl = ctl;
@@ -242,7 +241,6 @@ static int txn_run(struct ctl *ctl)
 	if (status == CTL_DONE)
 		status = run_transaction(t);
 	buf_free(&t->steps);
-	buf_free(&text);
 	free(t);
 	return status;
 }

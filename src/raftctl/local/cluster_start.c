@@ -133,7 +133,7 @@ static int restart_changed(struct start *s, const struct config_node *node, cons
 static int update_running(struct start *s, const struct config_node *node, bool *runs)
 {
 	pid_t pid = local_node_pid(s->c, node->id);
-	struct buf changed = {0};
+	SCOPED(buf_free) struct buf changed = {0};
 	bool is_shared;
 	bool elsewhere = false;
 	int status = CTL_DONE;
@@ -156,7 +156,6 @@ static int update_running(struct start *s, const struct config_node *node, bool 
 	else
 		(void)fprintf(s->notes, "node %" PRIu64 " already runs, pid %ld\n", node->id,
 		              (long)pid);
-	buf_free(&changed);
 	return status;
 }
 

@@ -64,7 +64,7 @@ void settings_record(const struct local_cluster *c, raft_id id)
 	struct config *now = mem_zalloc(sizeof(*now));
 	char path[CLUSTER_PATH_MAX], temporary[PATH_MAX];
 	struct rfs_err err = {0};
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	FILE *f;
 
 	local_path(c, "raftd", id, "settings", path);
@@ -75,7 +75,6 @@ void settings_record(const struct local_cluster *c, raft_id id)
 		(void)fwrite(text.data, 1, text.len, f);
 	if (f == NULL || fsdir_finish_file(f, temporary, path, 0, &err) != 0)
 		log_warn("%s", err.msg);
-	buf_free(&text);
 	free(now);
 }
 
@@ -90,7 +89,7 @@ bool settings_changed(const struct local_cluster *c, raft_id id, struct buf *cha
 {
 	char path[CLUSTER_PATH_MAX], was[CONFIG_PATH_MAX * 4] = "\n", *line, *end;
 	bool has_shared = false;
-	struct buf now = {0};
+	SCOPED(buf_free) struct buf now = {0};
 
 	local_path(c, "raftd", id, "settings", path);
 	if (files_read_start(path, was + 1, sizeof(was) - 1) <= 0)
@@ -105,6 +104,5 @@ bool settings_changed(const struct local_cluster *c, raft_id id, struct buf *cha
 		           line + 1);
 		has_shared |= is_shared_setting(line + 1);
 	}
-	buf_free(&now);
 	return has_shared;
 }

@@ -54,18 +54,19 @@ static void list_files(const struct merge *m, struct text_list *copied, struct t
 static void print_lines(const char *label, const struct text_list *list)
 {
 	for (size_t i = 0; i < list->n; i++) {
-		struct buf text = {0};
+		SCOPED(buf_free) struct buf text = {0};
 
 		text_put_escaped(&text, list->at[i], strlen(list->at[i]));
 		(void)printf("%-8s  %.*s\n", label, (int)text.len, (const char *)text.data);
-		buf_free(&text);
 	}
 }
 
 struct merge_counts merge_print(const struct ctl *ctl, const struct merge *m,
                                 const struct plan *plan)
 {
-	struct text_list copied = {0}, removed = {0}, restricted = {0}, skipped = {0};
+	SCOPED(text_list_free)
+	struct text_list copied = {0},
+	                 removed = {0}, restricted = {0}, skipped = {0};
 	struct merge_counts counts;
 
 	list_files(m, &copied, &removed);
@@ -97,10 +98,6 @@ struct merge_counts merge_print(const struct ctl *ctl, const struct merge *m,
 			(void)puts("nothing to change");
 	}
 	(void)fflush(stdout);
-	text_list_free(&copied);
-	text_list_free(&removed);
-	text_list_free(&restricted);
-	text_list_free(&skipped);
 	return counts;
 }
 

@@ -245,7 +245,7 @@ static void put_details(const struct wire_status *st, struct buf *cells)
 
 static void put_table_for_script(const struct monitor *m, struct buf *out)
 {
-	struct buf cells = {0};
+	SCOPED(buf_free) struct buf cells = {0};
 
 	buf_printf(&cells, "id\taddress\trole\tterm\tlast\tcommit\tapplied\tlag\tdisk\tconn\t"
 	                   "sessions\tinodes\tuptime\tversion\thost\n");
@@ -265,7 +265,6 @@ static void put_table_for_script(const struct monitor *m, struct buf *out)
 		buf_printf(&cells, "%s\n", name[0] == '\0' ? "-" : "");
 	}
 	ctl_put_table(out, (const char *)cells.data);
-	buf_free(&cells);
 }
 
 static void put_table_for_person(const struct monitor *m, const struct terminal *t, struct buf *out)
@@ -279,7 +278,7 @@ static void put_table_for_person(const struct monitor *m, const struct terminal 
 	        {"address", COLUMN_NAME, true},   {"sessions", COLUMN_NUMBER, true},
 	        {"inodes", COLUMN_NUMBER, true},  {"uptime", COLUMN_NUMBER, true},
 	        {"version", COLUMN_WORD, true},   {0}};
-	struct buf cells = {0};
+	SCOPED(buf_free) struct buf cells = {0};
 
 	for (size_t i = 0; i < m->n; i++) {
 		const struct survey_node *n = m->nodes[i];
@@ -302,7 +301,6 @@ static void put_table_for_person(const struct monitor *m, const struct terminal 
 		buf_printf(&cells, "\n");
 	}
 	layout_put_table(out, t, columns, cells.len > 0 ? (const char *)cells.data : "");
-	buf_free(&cells);
 }
 
 void monitor_put_table(const struct monitor *m, const struct terminal *t, struct buf *out)

@@ -58,12 +58,11 @@ static size_t text_columns(void)
 /* Draw `text`, wrapped, but not into the last line. Returns the next free line. */
 static int draw_wrapped(int y, short colour, const char *text)
 {
-	struct buf lines = {0};
+	SCOPED(buf_free) struct buf lines = {0};
 
 	layout_put_wrapped(&lines, "", "  ", text, text_columns());
 	for (char *rest = (char *)lines.data; rest != NULL && *rest != '\0' && y < LINES - 1;)
 		draw_line(y++, A_NORMAL, colour, " %s", strsep(&rest, "\n"));
-	buf_free(&lines);
 	return y;
 }
 
@@ -93,7 +92,7 @@ static void put_title_facts(struct buf *out, const struct screen *sc, bool has_c
 static void draw_title(const struct screen *sc)
 {
 	const size_t room = text_columns() - MIN(text_columns(), strlen("cluster "));
-	struct buf name = {0}, facts = {0};
+	SCOPED(buf_free) struct buf name = {0}, facts = {0};
 
 	put_title_facts(&facts, sc, true);
 	if (layout_width(sc->m->cluster) + facts.len > room) {
@@ -104,8 +103,6 @@ static void draw_title(const struct screen *sc)
 	                   MAX(room - MIN(room, facts.len), LAYOUT_ROOM_MIN));
 	draw_line(0, A_REVERSE, COLOUR_NONE, " cluster %s%s", (const char *)name.data,
 	          (const char *)facts.data);
-	buf_free(&name);
-	buf_free(&facts);
 }
 
 static short colour_of(const struct survey_node *n)
@@ -123,7 +120,7 @@ static short colour_of(const struct survey_node *n)
 static int draw_nodes(const struct screen *sc, int y)
 {
 	const struct terminal t = {.is_for_person = true, .columns = text_columns()};
-	struct buf table = {0};
+	SCOPED(buf_free) struct buf table = {0};
 	char *rest;
 
 	monitor_put_table(sc->m, &t, &table);
@@ -137,21 +134,19 @@ static int draw_nodes(const struct screen *sc, int y)
 			          " %s", strsep(&rest, "\n"));
 		while (rest[0] == ' ');
 	}
-	buf_free(&table);
 	return y;
 }
 
 /* Draw the warnings and the tolerance. Returns the next free line. */
 static int draw_verdict(const struct screen *sc, int y)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	char *rest, *line;
 
 	monitor_put_verdict(sc->m, &text);
 	rest = (char *)text.data;
 	while ((line = strsep(&rest, "\n")) != NULL && line[0] != '\0')
 		y = draw_wrapped(y, rest[0] != '\0' ? COLOUR_WARN : COLOUR_NONE, line);
-	buf_free(&text);
 	return y;
 }
 

@@ -72,7 +72,7 @@ static int confirm_reset(const struct rights *r, const char *path)
 	        .subject = access_id_of_name(name), .name = name, .level = ACCESS_WRITE};
 	bool is_exact;
 	const struct access_dir *top = access_find_path(r->own.table, fs_str_of(path), &is_exact);
-	struct buf gains = {0};
+	SCOPED(buf_free) struct buf gains = {0};
 	int status = CTL_DONE;
 
 	if (path[0] == '\0')
@@ -87,7 +87,6 @@ static int confirm_reset(const struct rights *r, const char *path)
 	if (gains.len > 0)
 		status = ctl_confirm(r->ctl, "resetting /%s grants more access than before: %s",
 		                     path, (const char *)gains.data);
-	buf_free(&gains);
 	return status;
 }
 
@@ -96,7 +95,7 @@ static int confirm_reset(const struct rights *r, const char *path)
 static int confirm_grant(const struct rights *r, const struct subject *s, const char *path)
 {
 	const struct access_table *t = r->own.table;
-	struct buf ended = {0};
+	SCOPED(buf_free) struct buf ended = {0};
 	int status = CTL_DONE;
 
 	for (const struct access_dir *dir = t->dirs; dir < t->dirs + t->n_dirs; dir++)
@@ -112,7 +111,6 @@ static int confirm_grant(const struct rights *r, const struct subject *s, const 
 		        "this also deletes rules for %s in subdirectories: %s. To keep a directory "
 		        "read-only, grant read access to it again afterwards",
 		        subject_text(s->id, fs_str_of(s->name)).text, (const char *)ended.data);
-	buf_free(&ended);
 	return status;
 }
 
@@ -286,13 +284,13 @@ static void warn_about_other_rules(struct rights *r, const struct change *c,
 	if (c->how == FS_ACCESS_GRANT && !subject_is_everyone(c->who.id) && all != NULL &&
 	    all->level >= c->level && rights_everyone_includes(t, c->who.id) &&
 	    !rights_token_names_group(r, c->who.name)) {
+		SCOPED(mem_free_text)
 		char *path = mem_printf("/%.*s", (int)all->path.len, all->path.p);
 
 		rights_offer(
 		        r, SHELL_LINE("raftctl", "access", "revoke", "everyone", path),
 		        "the rule has no effect while everyone may %s /%s. To revoke that access",
 		        access_level_name(all->level), c->path);
-		free(path);
 		return;
 	}
 	if (warn_about_kept_right(r, c, c->who.id, fs_str_of(c->who.name), dir))

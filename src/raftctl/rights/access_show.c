@@ -142,7 +142,7 @@ int access_run_check(struct rights *r)
 	enum access_level asked = ACCESS_READ, level;
 	char key[FS_PATH_BYTES_MAX + 1];
 	const struct access_rule *rule;
-	struct buf reason = {0};
+	SCOPED(buf_free) struct buf reason = {0};
 	struct subject s;
 	bool is_exact;
 	int status = access_take_path(r->ctl, 2, key);
@@ -164,7 +164,6 @@ int access_run_check(struct rights *r)
 	} else {
 		put_reason(&reason, &s, rule);
 		access_print_level(&s, level, key, (const char *)reason.data);
-		buf_free(&reason);
 	}
 	return level >= asked ? CTL_DONE : CTL_NO;
 }

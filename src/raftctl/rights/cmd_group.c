@@ -131,7 +131,7 @@ static int change_group(struct rights *r, const char *group, const struct buf *c
 {
 	const struct fs_op op = {.kind = FS_OP_GROUPS_SET,
 	                         .groups = {changes->data, (uint32_t)changes->len}};
-	struct buf cells = {0};
+	SCOPED(buf_free) struct buf cells = {0};
 	bool changed = false;
 	int status = rights_change(r, &op, group, &changed);
 	json_t *list;
@@ -153,7 +153,6 @@ static int change_group(struct rights *r, const char *group, const struct buf *c
 		ctl_print_table(r->ctl, NULL, &cells);
 	}
 	json_decref(list);
-	buf_free(&cells);
 	return CTL_DONE;
 }
 
@@ -161,7 +160,7 @@ static int add_run(struct rights *r)
 {
 	const struct ctl_args *args = &r->ctl->args;
 	struct subject group, cert;
-	struct buf changes = {0};
+	SCOPED(buf_free) struct buf changes = {0};
 	int status = take_group(r, false, &group);
 
 	for (size_t i = 2; status == CTL_DONE && i < args->n_operands; i++) {
@@ -177,7 +176,6 @@ static int add_run(struct rights *r)
 	}
 	if (status == CTL_DONE)
 		status = change_group(r, group.name, &changes, false);
-	buf_free(&changes);
 	return status;
 }
 
@@ -201,7 +199,7 @@ static int remove_run(struct rights *r)
 {
 	const struct ctl_args *args = &r->ctl->args;
 	const bool is_whole = args->n_operands == 2;
-	struct buf changes = {0};
+	SCOPED(buf_free) struct buf changes = {0};
 	struct subject group;
 	int status = take_group(r, true, &group);
 
@@ -235,7 +233,6 @@ static int remove_run(struct rights *r)
 		                                "removing the group", group.name);
 	if (status == CTL_DONE)
 		status = change_group(r, group.name, &changes, is_whole);
-	buf_free(&changes);
 	return status;
 }
 

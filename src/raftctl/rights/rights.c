@@ -134,7 +134,7 @@ enum access_level rights_level_for_role(const struct access_rule *rule, enum cer
 __attribute__((format(printf, 3, 0))) static void add_warning(struct rights *r, const char *command,
                                                               const char *fmt, va_list ap)
 {
-	struct buf printable = {0};
+	SCOPED(buf_free) struct buf printable = {0};
 	char text[2 * FS_PATH_BYTES_MAX + 512];
 	char *sentence = sentence_vformat(fmt, ap);
 
@@ -149,7 +149,6 @@ __attribute__((format(printf, 3, 0))) static void add_warning(struct rights *r, 
 	free(sentence);
 	(void)json_array_append_new(r->warnings,
 	                            json_stringn((const char *)printable.data, printable.len));
-	buf_free(&printable);
 }
 
 void rights_warn(struct rights *r, const char *fmt, ...)

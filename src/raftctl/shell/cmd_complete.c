@@ -12,10 +12,9 @@ static const char *split_beginning(struct words *w, const char *line)
 	static const char *const endings[] = {"\"\"", "\"", "'"};
 
 	for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]); i++) {
-		char *text = mem_printf("%s%s", line, endings[i]);
+		SCOPED(mem_free_text) char *text = mem_printf("%s%s", line, endings[i]);
 		int rc = words_split(w, text, NULL);
 
-		free(text);
 		if (rc == 0)
 			return endings[i];
 	}

@@ -89,8 +89,8 @@ static void add_text(struct completion *c, const char *name)
 static void add_keys(struct completion *c, struct ctl *ctl)
 {
 	const char *word = c->typed, *slash = strrchr(word, '/');
-	struct dir_list dir = {0};
-	struct buf name = {0};
+	SCOPED(dir_list_free) struct dir_list dir = {0};
+	SCOPED(buf_free) struct buf name = {0};
 	struct fs_attr attr;
 
 	c->typed = slash != NULL ? slash + 1 : word;
@@ -103,8 +103,6 @@ static void add_keys(struct completion *c, struct ctl *ctl)
 		buf_printf(&name, "%s%s", dir.at[i].name, S_ISDIR(dir.at[i].attr.mode) ? "/" : "");
 		add_name(c, (const char *)name.data, name.len);
 	}
-	buf_free(&name);
-	dir_list_free(&dir);
 }
 
 static void add_id(struct completion *c, raft_id id)
@@ -250,13 +248,10 @@ static void ask_cluster(struct completion *c, struct ctl *ctl, const struct kind
 static bool is_local_path(const char *typed)
 {
 	const size_t n = strcspn(typed + (typed[0] == '/'), "/") + 1;
-	char *first = mem_strndup(typed, strnlen(typed, n));
-	const bool is_path = typed[0] == '/'
-	                             ? typed[n] == '/' && access(first, F_OK) == 0
-	                             : strcmp(first, "./") == 0 || strcmp(first, "../") == 0;
+	SCOPED(mem_free_text) char *first = mem_strndup(typed, strnlen(typed, n));
 
-	free(first);
-	return is_path;
+	return typed[0] == '/' ? typed[n] == '/' && access(first, F_OK) == 0
+	                       : strcmp(first, "./") == 0 || strcmp(first, "../") == 0;
 }
 
 static void add_kind(struct completion *c, struct ctl *ctl, const struct ctl_args *line,
@@ -317,14 +312,13 @@ static void add_options(struct completion *c, const struct ctl_command *command)
 static void add_values(struct completion *c, struct ctl *ctl, const struct ctl_args *line,
                        const char *option)
 {
-	char *name = mem_strndup(option, strcspn(option, "="));
+	SCOPED(mem_free_text) char *name = mem_strndup(option, strcspn(option, "="));
 	const struct ctl_option *o;
 
 	for (size_t i = 0; (o = ctl_option_at(line->command, i)) != NULL; i++)
 		if (o->type != VALUE_NONE &&
 		    strcmp(option_name(o->id), name + strspn(name, "-")) == 0)
 			add_kind(c, ctl, line, o->kind);
-	free(name);
 }
 
 static void add_operands(struct completion *c, struct ctl *ctl, const struct ctl_args *line)

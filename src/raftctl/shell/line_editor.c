@@ -67,7 +67,7 @@ static unsigned char insert_or_print(EditLine *el, const struct completion *all)
 	const char *first = all->names[0],
 	           *last = all->names[all->n - 1]; /* in alphabetical order */
 	size_t at = strlen(all->typed), end = at;
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 
 	while (first[end] != '\0' && first[end] == last[end])
 		end++;
@@ -83,7 +83,6 @@ static unsigned char insert_or_print(EditLine *el, const struct completion *all)
 	buf_printf(&b, "%s", all->n == 1 && first[end - 1] != '/' ? " " : "");
 	buf_put_u8(&b, '\0');
 	(void)el_insertstr(el, (const char *)b.data);
-	buf_free(&b);
 	return CC_REFRESH;
 }
 

@@ -10,7 +10,7 @@ static void print_preferred(const struct ctl *ctl, const struct survey *s,
                             const struct wire_admin *preferred)
 {
 	json_t *list = json_array();
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	buf_printf(&text, preferred->n_members > 0 ? "preferred as the leader: "
 	                                           : "no node is preferred as the leader");
@@ -31,7 +31,6 @@ static void print_preferred(const struct ctl *ctl, const struct survey *s,
 	else
 		(void)fputs((const char *)text.data, stdout);
 	json_decref(list);
-	buf_free(&text);
 }
 
 static int set_preferred(struct ctl *ctl, const struct survey *s, struct wire_admin *ask)

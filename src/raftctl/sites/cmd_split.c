@@ -37,7 +37,7 @@ static bool is_open(const struct wire_split_status *split)
 static void print_split(const struct ctl *ctl, const struct wire_split_status *split)
 {
 	json_t *nodes = json_array();
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	for (size_t i = 0; i < split->n_items; i++) {
 		(void)json_array_append_new(nodes, item_to_json(&split->items[i]));
@@ -59,7 +59,6 @@ static void print_split(const struct ctl *ctl, const struct wire_split_status *s
 	else
 		(void)fputs((const char *)text.data, stdout);
 	json_decref(nodes);
-	buf_free(&text);
 }
 
 /* ---- closing the split ---- */

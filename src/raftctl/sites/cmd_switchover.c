@@ -28,7 +28,7 @@ static int confirm_switchover(struct ctl *ctl, const struct survey *s, raft_id t
                               struct wire_admin *ask)
 {
 	raft_id without[WIRE_MEMBERS_MAX];
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 	size_t n;
 	int status = find_left_out(ctl, s, target, without, &n);
 
@@ -36,12 +36,10 @@ static int confirm_switchover(struct ctl *ctl, const struct survey *s, raft_id t
 		return status;
 	standbys_plan_switchover(s, without, n, ask);
 	survey_put_nodes(&names, s, ask->members, ask->n_members);
-	status = ctl_confirm(ctl,
-	                     "the current voters (except a witness) will become standbys, and %s "
-	                     "will vote instead",
-	                     (const char *)names.data);
-	buf_free(&names);
-	return status;
+	return ctl_confirm(ctl,
+	                   "the current voters (except a witness) will become standbys, and %s "
+	                   "will vote instead",
+	                   (const char *)names.data);
 }
 
 static int switchover_run(struct ctl *ctl)

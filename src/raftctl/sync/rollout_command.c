@@ -61,13 +61,12 @@ static void print_table(const struct terminal *t, const struct sync_summary *s)
 
 static void print_hosts(struct ctl *ctl, const struct terminal *t, const struct sync_summary *s)
 {
-	struct buf warning = {0};
+	SCOPED(buf_free) struct buf warning = {0};
 
 	rollout_print_state(ctl, t, s);
 	print_table(t, s);
 	if (rollout_put_mixed_turns(&warning, s))
 		print_text(t, "warning: %s", (const char *)warning.data);
-	buf_free(&warning);
 	if (s->state == SYNC_STATE_REJECTED)
 		offer_show(stdout, t,
 		           ctl_on_same_cluster(ctl, rollout_command("retry", s->key)).text,
@@ -140,7 +139,7 @@ static int forget_hosts(struct ctl *ctl, const struct terminal *t, struct sync_s
 	bool lifts;
 
 	static_assert(CTL_OPERANDS_MAX <= SYNC_FORGET_MAX,
-	               "all named hosts must fit into one transaction");
+	              "all named hosts must fit into one transaction");
 	if (rollout_forget(ctl->cluster, s, ctl->args.operands + 2, ctl->args.n_operands - 2,
 	                   &ctl->dialog, &f) != 0)
 		return ctl_report(ctl, &f);

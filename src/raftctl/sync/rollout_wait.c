@@ -103,7 +103,7 @@ static void name_awaited(void *wait, const struct sync_summary *s,
                          const struct sync_host *const *hosts, size_t n)
 {
 	const struct rollout_wait *w = wait;
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 
 	if (s->obstacle.host != NULL && s->obstacle.kind != SYNC_WAITS_FOR_TEST) {
 		struct terminal plain = w->terminal; /* standard error may go to a file */
@@ -121,7 +121,6 @@ static void name_awaited(void *wait, const struct sync_summary *s,
 		         "%s: still waiting for %s. For the reason, see the log of 'raftctl sync' "
 		         "on each named host",
 		         s->key, (const char *)names.data);
-	buf_free(&names);
 }
 
 static void warn_of_outage(void *wait)

@@ -82,7 +82,7 @@ static void put_fitting_tables(const struct screen *sc, struct buf *text)
 static void draw_screen(const struct screen *sc)
 {
 	const bool is_first = sc->n_rounds == 0 || (sc->n_rounds == 1 && sc->shown->n_answered > 0);
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	bool is_title = false;
 	const char *line, *end;
 	int y = 0;
@@ -103,7 +103,6 @@ static void draw_screen(const struct screen *sc)
 	(void)mvprintw(LINES - 1, 0, "%s by %s. Keys: r u c b w a sort, p pause, q quit",
 	               sc->is_paused ? "PAUSED. Sorted" : "Sorted", top_order_names[sc->order]);
 	(void)refresh();
-	buf_free(&text);
 }
 
 /* ---- the loop ---- */

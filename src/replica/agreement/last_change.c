@@ -132,7 +132,7 @@ static void describe_change(const struct store_cmd *cmd, const struct buf *path,
                             struct wire_change *out)
 {
 	const struct store_origin *o = &cmd->origin;
-	struct buf author = {0};
+	SCOPED(buf_free) struct buf author = {0};
 
 	past_put_source(&author, &(struct past_stamp){.author = fs_str_of(o->author),
 	                                              .has_uid = o->has_uid,
@@ -142,7 +142,6 @@ static void describe_change(const struct store_cmd *cmd, const struct buf *path,
 	out->date_ns = cmd->time_ns;
 	copy_text(out->path, path);
 	copy_text(out->author, &author);
-	buf_free(&author);
 }
 
 /* Search the log backwards from entry `last` for the newest change of a file. A write names only an inode, so its path
@@ -152,7 +151,7 @@ static struct wire_change search_log(struct core *core, raft_index last)
 {
 	struct wire_change found = {0};
 	struct rfs_err ignored = {0};
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 	uint64_t bytes = 0, session = 0;
 
 	for (raft_index i = last; i > 0 && last - i < SEARCH_ENTRIES_MAX; i--) {
@@ -174,7 +173,6 @@ static struct wire_change search_log(struct core *core, raft_index last)
 			copy_text(found.path, &path);
 		}
 	}
-	buf_free(&path);
 	return found;
 }
 

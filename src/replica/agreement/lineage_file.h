@@ -11,7 +11,7 @@
 #include "../core/core.h"
 
 static_assert(LINEAGE_PEERS_MAX == RAFT_MEMBERS_MAX + 1,
-               "the peer table needs an extra slot for a leader that is not a known member");
+              "the peer table needs an extra slot for a leader that is not a known member");
 
 struct lineage_file;
 

@@ -39,7 +39,7 @@ struct peer_link {
 	/* When to send the next probe that measures this link's speed; 0: the speed is not being measured. */
 	uint64_t speed_probe_ms;
 	enum wire_link_fault logged; /* the link's fault when log_change() last ran */
-	uint64_t logged_ms; /* when `logged` last changed */
+	uint64_t logged_ms;          /* when `logged` last changed */
 	/* What the node at the other end (`id`) last reported about this link. */
 	struct wire_link last_word;
 	uint64_t last_word_ms;

@@ -283,7 +283,7 @@ static void put_report(struct top *t, const struct replica_client *asker, struct
 static void answer_question(struct top *t, const struct question *q, bool may_read)
 {
 	struct wire_admin_reply reply = {.id = q->request, .code = may_read ? 0 : -EAGAIN};
-	struct buf report = {0};
+	SCOPED(buf_free) struct buf report = {0};
 
 	if (may_read)
 		put_report(t, q->client, &report);
@@ -291,7 +291,6 @@ static void answer_question(struct top *t, const struct question *q, bool may_re
 	reply.roster_len = (uint32_t)report.len;
 	client_send(q->client,
 	            &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &reply});
-	buf_free(&report);
 }
 
 static void end_round(struct top *t, bool may_read)

@@ -108,7 +108,7 @@ static void add_lock(struct top_report *t, uint64_t ino, const struct activity_p
 {
 	struct store_contention c = {.waiter = {session, refused != NULL ? refused->pid : 0}};
 	struct activity_lock l = {.file.ino = ino};
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 
 	if (takes_lock(t, ino) && store_find_contention(t->store, ino, &c) &&
 	    name_file(t, &l.file, &path)) {
@@ -120,12 +120,11 @@ static void add_lock(struct top_report *t, uint64_t ino, const struct activity_p
 		fields_put_item(&t->locks, &activity_lock_fields, &l);
 		t->locked[t->n_locked++] = ino;
 	}
-	buf_free(&path);
 }
 
 static void add_awaited_locks(struct top_report *t)
 {
-	struct buf inos = {0};
+	SCOPED(buf_free) struct buf inos = {0};
 	uint64_t ino;
 
 	store_list_awaited_files(t->store, &inos);
@@ -133,7 +132,6 @@ static void add_awaited_locks(struct top_report *t)
 		memcpy(&ino, inos.data + at, sizeof(ino));
 		add_lock(t, ino, NULL, 0);
 	}
-	buf_free(&inos);
 }
 
 /* ---- samples ---- */
@@ -143,7 +141,7 @@ static void put_rows(struct top_report *t, const struct activity_sample *sample,
 {
 	struct reader r = reader_of(sample->rows, sample->rows_len);
 	struct activity_row row;
-	struct buf path = {0};
+	SCOPED(buf_free) struct buf path = {0};
 
 	while (fields_next_item(&r, &activity_row_fields, &row)) {
 		if (row.counts.of[ACTIVITY_REFUSED_LOCKS] != 0 && !row.is_total) {
@@ -155,13 +153,12 @@ static void put_rows(struct top_report *t, const struct activity_sample *sample,
 		if (row.is_total ? t->view == NULL : name_file(t, &row.file, &path))
 			fields_put_item(out, &activity_row_fields, &row);
 	}
-	buf_free(&path);
 }
 
 static void add_sample(struct top_report *t, const struct top_source *source)
 {
 	struct activity_sample shown = source->sample;
-	struct buf rows = {0};
+	SCOPED(buf_free) struct buf rows = {0};
 
 	if (t->samples.len >= TOP_REPORT_BYTES) {
 		t->n_omitted++;
@@ -177,7 +174,6 @@ static void add_sample(struct top_report *t, const struct top_source *source)
 	if (t->view != NULL && rows.len == 0)
 		shown.host[0] = '\0';
 	fields_put_item(&t->samples, &activity_sample_fields, &shown);
-	buf_free(&rows);
 }
 
 void top_report_put(struct store *store, const struct access_view *view,

@@ -172,7 +172,7 @@ void trimming_explain_refusal(struct trimming *t)
 {
 	struct store *s = core_store(t->core);
 	const bool is_witness_full = space_waits_for_witness(t->space);
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 
 	rfs_check(core_leads(t->core));
 	if (core_now_ms(t->core) < t->explain_at_ms ||
@@ -192,7 +192,6 @@ void trimming_explain_refusal(struct trimming *t)
 	         "which 'raftctl snapshot delete NAME' frees: %.*s",
 	         ull((store_past_status(s).bytes + store_past_status(s).large_bytes) >> 10),
 	         (int)names.len, (const char *)names.data);
-	buf_free(&names);
 }
 
 /* ---- dropping ---- */

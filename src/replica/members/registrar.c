@@ -200,7 +200,7 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 {
 	struct fs_op op = {.kind = FS_OP_ROSTER_SET,
 	                   .roster.old_hash = trust_applied_hash(rg->trust)};
-	struct buf b = {0}, groups = {0};
+	SCOPED(buf_free) struct buf b = {0}, groups = {0};
 
 	if (roster_equal(next, trust_applied(rg->trust)))
 		return 0;
@@ -218,8 +218,6 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 	op.roster.changes = groups.data;
 	op.roster.changes_len = (uint32_t)groups.len;
 	changes_add_own(rg->changes, &op);
-	buf_free(&groups);
-	buf_free(&b);
 	rg->proposed = get_moment(rg);
 	return registrar_report_busy(err);
 }

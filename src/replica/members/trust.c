@@ -208,7 +208,7 @@ void trust_note_service_certs(struct trust *t, struct roster *next)
 static void report_present_hosts(struct trust *t, raft_id leader)
 {
 	struct wire_roster m = {0};
-	struct buf ids = {0};
+	SCOPED(buf_free) struct buf ids = {0};
 
 	absences_put_report(&t->absences, &ids);
 	m.present = ids.data;
@@ -216,7 +216,6 @@ static void report_present_hosts(struct trust *t, raft_id leader)
 	if (ids.len > 0)
 		core_send(t->core, leader,
 		          &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
-	buf_free(&ids);
 }
 
 static void count_absences(struct trust *t)
@@ -393,14 +392,13 @@ static void disconnect_revoked(void *change, const struct roster_host *h)
 
 static void log_old_certs(const struct roster *r)
 {
-	struct buf names = {0};
+	SCOPED(buf_free) struct buf names = {0};
 
 	if (roster_name_old_certs(r, &names))
 		log_warn(
 		        "the cluster has a new certificate authority; run 'raftctl cert renew DIR' "
 		        "for these services: %s",
 		        (const char *)names.data);
-	buf_free(&names);
 }
 
 /* Use the roster `r` if it is newer, and the authority's key `key` if this node lacks it. A roster

@@ -241,7 +241,7 @@ void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready)
 static void reply_with_delta(const struct read *r, struct wire_reply *reply)
 {
 	struct fs_result *res = &reply->result;
-	struct buf delta = {0};
+	SCOPED(buf_free) struct buf delta = {0};
 
 	if (delta_from_summary(delta_bytes_of(&r->summary),
 	                       (struct delta_bytes){res->data, res->data_len}, &delta)) {
@@ -250,7 +250,6 @@ static void reply_with_delta(const struct read *r, struct wire_reply *reply)
 		res->data_len = (uint32_t)delta.len;
 	}
 	client_reply_with(r->client, reply);
-	buf_free(&delta);
 }
 
 static bool answer_read(struct reads *rd, struct read *r)

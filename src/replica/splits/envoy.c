@@ -239,7 +239,7 @@ static void put_answer(const struct envoy *e, const struct roster_host *caller, 
 {
 	struct split_report *own = mem_dup(fencing_report(e->fencing), sizeof(*own));
 	struct letter l = {.report = own};
-	struct buf roster = {0};
+	SCOPED(buf_free) struct buf roster = {0};
 
 	if (caller != NULL && !core_is_witness(e->core) && !split_report_has_winner(own))
 		roster_encode_for(ledger_roster(e->ledger), caller, &roster);
@@ -247,7 +247,6 @@ static void put_answer(const struct envoy *e, const struct roster_host *caller, 
 	own->roster_len = (uint32_t)roster.len;
 	wire_put(out, FRAME_SPLIT, seal_letter(e, &l));
 	buf_free(&l.bytes);
-	buf_free(&roster);
 	free(own);
 }
 

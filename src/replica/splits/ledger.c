@@ -14,7 +14,7 @@
 #define SILENT_MS  1000u
 
 static_assert(SPLIT_MEMBERS_MAX >= RAFT_MEMBERS_MAX && SPLIT_ADDRESS_BYTES > RAFT_ADDRESS_MAX,
-               "all members and their addresses must fit into a report");
+              "all members and their addresses must fit into a report");
 
 struct ledger {
 	struct core *core;
@@ -185,14 +185,13 @@ static void propose_in_roster(struct ledger *l)
 
 static void propose_alone(struct ledger *l)
 {
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 
 	split_record_encode(&l->draft, &b);
 	changes_add_own(l->changes,
 	                &(struct fs_op){FS_OP_ROSTER_SET, .roster = {.old_hash = l->applied_hash,
 	                                                             .data = b.data,
 	                                                             .data_len = (uint32_t)b.len}});
-	buf_free(&b);
 }
 
 void ledger_work(struct ledger *l)

@@ -180,7 +180,7 @@ static void add_listing(struct store *s, const struct store_search *q,
                         const struct etcd_range *range, struct fs_caller caller)
 {
 	struct store_listing *l;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (q->paths.len + q->keys.n * mem_cost(sizeof(struct key_node)) > LISTINGS_BYTES_MAX)
 		return;
@@ -196,7 +196,6 @@ static void add_listing(struct store *s, const struct store_search *q,
 		fill_node(key_tree_add(&l->keys, show_key(&text, store_found_path(q, f), f->shown)),
 		          f);
 	}
-	buf_free(&text);
 	keep_listing(s, l);
 }
 
@@ -207,14 +206,13 @@ static bool add_wider_listing(struct store *s, const struct etcd_range *range,
 {
 	struct store_search q = {.budget = MIN(cost * WIDER_COST_FACTOR, s->limits.read_budget),
 	                         .view = store_view_of(s, caller)};
-	struct buf end = {0};
+	SCOPED(buf_free) struct buf end = {0};
 	const struct etcd_range wider = widen_range(range, &end);
 	const bool is_found = range_covers(&wider, range) && store_search_range(s, &q, &wider) == 0;
 
 	if (is_found)
 		add_listing(s, &q, &wider, caller);
 	store_search_free(&q);
-	buf_free(&end);
 	return is_found;
 }
 
@@ -243,7 +241,7 @@ static bool catch_up(struct store *s, struct store_listing *l)
 	const struct access_view *view = store_view_of(s, l->caller);
 	bool is_right = can_catch_up(s, l);
 	struct history_event e;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	if (!is_right || l->revision == s->m.applied.index)
 		return is_right;
@@ -252,7 +250,6 @@ static bool catch_up(struct store *s, struct store_listing *l)
 		is_right = store_history_sight(s, &e, &l->range, view) == HISTORY_UNRELATED ||
 		           apply_event(l, &e, &text);
 	l->revision = s->m.applied.index;
-	buf_free(&text);
 	return is_right;
 }
 

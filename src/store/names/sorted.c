@@ -117,7 +117,7 @@ static bool make_entry(struct store *s, struct engine_bytes value, struct buf *t
 void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct engine_bytes value)
 {
 	struct engine_bytes old;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	struct record_dentry e;
 	struct record_key k;
 
@@ -128,14 +128,13 @@ void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct 
 		store_trie_remove(s, dir, e.name);
 	if (value.len > 0 && make_entry(s, value, &text, &e))
 		store_trie_add(s, dir, &e);
-	buf_free(&text);
 }
 
 /* Do one step of sorting: add a limited number of names to the directory's trie, beginning at the position `progress`.
  * Returns the position at which to continue, or ALL_SORTED. */
 static uint64_t sort_names(struct store *s, uint64_t dir, uint64_t progress)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	struct record_dentry e;
 	struct store_walk w;
 	int rc;
@@ -146,7 +145,6 @@ static uint64_t sort_names(struct store *s, uint64_t dir, uint64_t progress)
 		if (make_entry(s, w.value, &text, &e))
 			store_trie_add(s, dir, &e);
 	store_walk_close(&w);
-	buf_free(&text);
 	return rc > 0 ? w.key.second : ALL_SORTED;
 }
 
@@ -179,7 +177,7 @@ bool store_has_to_sort(const struct store *s)
 
 const char *store_sorted_check_name(struct store *s, const struct store_walk *w, uint64_t *balance)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 	struct record_dentry e;
 	bool is_missing = false;
 
@@ -187,7 +185,6 @@ const char *store_sorted_check_name(struct store *s, const struct store_walk *w,
 		is_missing = !store_trie_has(s, w->key.first, &e);
 		++*balance;
 	}
-	buf_free(&text);
 	return is_missing ? "this name is missing from the directory's sorted index" : NULL;
 }
 

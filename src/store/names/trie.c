@@ -97,7 +97,7 @@ static bool load_item(struct store *s, uint64_t node, uint64_t digit, struct buf
 static void save_item(struct store *s, uint64_t node, const struct item *it)
 {
 	const struct record_key k = record_key(RECORD_SORTED, node, digit_of(it->entry.name));
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 
 	buf_put_u8(&b, it->entry.type);
 	buf_put_varint(&b, is_link(it) ? it->node : it->entry.ino);
@@ -108,7 +108,6 @@ static void save_item(struct store *s, uint64_t node, const struct item *it)
 		buf_put_u8(&b, (uint8_t)it->entry.spelling);
 	buf_put(&b, it->entry.name.p, it->entry.name.len);
 	store_state_put(s, &k, b.data, b.len);
-	buf_free(&b);
 }
 
 static void delete_item(struct store *s, uint64_t node, uint64_t digit)
@@ -244,7 +243,7 @@ static void dissolve_node(struct store *s, struct place p, const struct item *li
 {
 	char text[ITEM_BYTES_MAX];
 	const uint32_t len = link->entry.name.len;
-	struct buf copy = {0};
+	SCOPED(buf_free) struct buf copy = {0};
 	struct item only;
 
 	if (load_item(s, p.node, link->digits, &copy, &only) &&
@@ -255,7 +254,6 @@ static void dissolve_node(struct store *s, struct place p, const struct item *li
 		delete_item(s, p.node, link->digits);
 		save_item(s, p.above, &only);
 	}
-	buf_free(&copy);
 }
 
 void store_trie_remove(struct store *s, uint64_t root, struct fs_str text)

@@ -113,7 +113,7 @@ static void find_last_removal(struct comparison *c, struct past_subject of,
 {
 	struct record_image later;
 	struct image_name own;
-	struct buf value = {0};
+	SCOPED(buf_free) struct buf value = {0};
 	uint64_t point = c->from.point;
 
 	if (of.kind != RECORD_DENTRY || !c->may_cover || c->s->points->n_dropped == 0)
@@ -124,7 +124,6 @@ static void find_last_removal(struct comparison *c, struct past_subject of,
 		if (later.removal.index != 0 &&
 		    store_image_takes_removal(own, store_image_name(later.value)))
 			image->removal = later.removal;
-	buf_free(&value);
 }
 
 static void load_name_image(struct comparison *c, struct past_subject of,

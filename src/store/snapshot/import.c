@@ -293,15 +293,12 @@ struct ancestry store_import_take_ancestry(struct store_import *im)
 static int put_meta(struct store_import *im, struct rfs_err *err)
 {
 	struct record_key k = record_key(RECORD_META, 0, 0);
-	struct buf b = {0};
-	int rc;
+	SCOPED(buf_free) struct buf b = {0};
 
 	record_put_meta(&b, &im->meta);
 	engine_put(im->e, record_key_bytes(&k), (struct engine_bytes){b.data, b.len});
 	engine_commit(im->e);
-	rc = engine_flush(im->e, err);
-	buf_free(&b);
-	return rc;
+	return engine_flush(im->e, err);
 }
 
 int store_import_finish(struct store_import *im, struct rfs_err *err)

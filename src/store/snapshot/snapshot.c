@@ -97,7 +97,7 @@ void store_snapshot_make_bare(struct store_snapshot *sn, uint64_t epoch)
 	                                 .content = epoch != 0 ? epoch : FS_ROOT_INO};
 	const struct record_membership members = {
 	        s->membership.pos, {s->membership.conf.data, s->membership.conf.len}};
-	struct buf value = {0};
+	SCOPED(buf_free) struct buf value = {0};
 
 	sn->info = (struct store_snapshot_info){s->m.applied, .counts.inodes = 1};
 	if (members.pos.index != 0) {
@@ -110,7 +110,6 @@ void store_snapshot_make_bare(struct store_snapshot *sn, uint64_t epoch)
 		record_put_numbers(&value, &s->version, sizeof(s->version));
 		add_bare_record(sn, record_key(RECORD_VERSION, 0, 0), &value);
 	}
-	buf_free(&value);
 	sn->meta.digest = sn->info.digest;
 	sn->meta.counts = sn->info.counts;
 	sn->meta.next_ino = root.content + 1;

@@ -623,7 +623,7 @@ static void save_events(struct store *s, struct store_history *h, size_t bytes_m
 {
 	size_t end = store_history_find(s, s->committed.index + 1);
 	uint64_t parts = 1;
-	struct buf b = {0};
+	SCOPED(buf_free) struct buf b = {0};
 
 	h->saved.start = choose_saved_start(h, end, bytes_max);
 	if (saves_scrubbed_events(s)) {
@@ -644,7 +644,6 @@ static void save_events(struct store *s, struct store_history *h, size_t bytes_m
 		delete_part(s, h->saved.parts--);
 	h->saved.parts = parts;
 	h->has_unsaved = false;
-	buf_free(&b);
 }
 
 void store_backlog_save(struct store *s, bool is_stopping)

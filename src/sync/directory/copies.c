@@ -11,7 +11,7 @@
 #define RESERVE_BYTES_MIN (16u << 10)
 
 static_assert(SYNC_REPORT_BYTES_MAX + (COPIES_MAX + 1) * 64 <= PACK_ROOT_BYTES_MAX,
-               "the largest root record must fit into the pack");
+              "the largest root record must fit into the pack");
 
 static const struct manifest no_files;
 
@@ -116,7 +116,7 @@ void copies_free(struct copies *c)
 
 int copies_commit(struct copies *c)
 {
-	struct buf root = {0};
+	SCOPED(buf_free) struct buf root = {0};
 	int rc = 0;
 
 	put_root(&root, c);
@@ -129,7 +129,6 @@ int copies_commit(struct copies *c)
 	buf_clear(&c->committed);
 	if (rc == 0)
 		buf_move(&c->committed, &root);
-	buf_free(&root);
 	return rc;
 }
 

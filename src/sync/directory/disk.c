@@ -60,10 +60,9 @@ int disk_open_parent(int at, const char *path)
 	int fd = disk_open_dir(at, ".");
 
 	for (const char *slash; fd >= 0 && (slash = strchr(path, '/')) != NULL; path = slash + 1) {
-		char *name = mem_strndup(path, (size_t)(slash - path));
+		SCOPED(mem_free_text) char *name = mem_strndup(path, (size_t)(slash - path));
 		const int below = disk_open_dir(fd, name);
 
-		free(name);
 		disk_close(fd);
 		fd = below;
 	}

@@ -67,10 +67,10 @@ struct entry *manifest_find(const struct manifest *m, const char *path)
 struct entry *manifest_find_parent(const struct manifest *m, const char *path)
 {
 	const char *slash = strrchr(path, '/');
+	SCOPED(mem_free_text)
 	char *parent = mem_strndup(path, slash != NULL ? (size_t)(slash - path) : 0);
 	struct entry *e = path[0] != '\0' ? manifest_find(m, parent) : NULL;
 
-	free(parent);
 	return e;
 }
 
@@ -171,7 +171,7 @@ static int save_page(struct manifest *m, const struct blobs *known, struct pack 
  * they can be shared with the older manifest `base`. */
 int manifest_save(struct manifest *m, const struct manifest *base, struct pack *p)
 {
-	struct buf page = {0};
+	SCOPED(buf_free) struct buf page = {0};
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < m->n; i++) {
@@ -187,13 +187,12 @@ int manifest_save(struct manifest *m, const struct manifest *base, struct pack *
 		blob_put(&page, m->pages.at[i]);
 	if (rc == 0)
 		rc = save_page(m, &base->pages, p, &page);
-	buf_free(&page);
 	return rc;
 }
 
 int manifest_load(struct manifest *m, struct blob last_page, const struct pack *p)
 {
-	struct buf page = {0};
+	SCOPED(buf_free) struct buf page = {0};
 	int rc = pack_read_whole(p, last_page, &page);
 	struct reader r = reader_of(page.data, page.len);
 
@@ -205,7 +204,6 @@ int manifest_load(struct manifest *m, struct blob last_page, const struct pack *
 			get_entry(&r, m);
 	}
 	blobs_add(&m->pages, last_page);
-	buf_free(&page);
 	if (rc == 0 && (r.bad || m->n == 0))
 		rc = RFS_ECORRUPT;
 	if (rc != 0)

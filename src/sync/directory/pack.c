@@ -19,7 +19,7 @@
 #define BLOBS_OFFSET ((uint64_t)2 * SLOT_BYTES)
 
 static_assert(HEAD_BYTES + PACK_ROOT_BYTES_MAX <= SLOT_BYTES,
-               "a root record must fit into its slot");
+              "a root record must fit into its slot");
 
 static uint8_t block[DISK_BLOCK_BYTES];
 

@@ -58,13 +58,13 @@ static bool has_mount_below(const char *dir)
  * if overlayfs is unavailable, or if the overlay would hide a mount below `dir`. */
 static int mount_writable_twin(const char *dir, int real)
 {
+	SCOPED(mem_free_text)
 	char *options = mem_printf("lowerdir=/proc/self/fd/%d,upperdir=upper,workdir=work", real);
 	const bool has_overlay = geteuid() == 0 && !has_mount_below(dir) &&
 	                         mkdir("upper", 0700) == 0 && mkdir("work", 0700) == 0 &&
 	                         mount("overlay", dir, "overlay", 0, options) == 0;
 	int twin, rc;
 
-	free(options);
 	if (has_overlay)
 		return 0;
 	if (mkdir("twin", 0700) != 0 || (twin = disk_open_dir(AT_FDCWD, "twin")) < 0)

@@ -158,7 +158,7 @@ static bool may_be_beside(const struct state_dir *s)
  * would disable atomic swaps of that directory permanently. */
 static bool can_exchange_in(const char *parent)
 {
-	char *probe = mem_printf("%s/" STATE_NAME "-XXXXXX", parent);
+	SCOPED(mem_free_text) char *probe = mem_printf("%s/" STATE_NAME "-XXXXXX", parent);
 	const int fd = mkdtemp(probe) != NULL ? disk_open_dir(AT_FDCWD, probe) : -1;
 	const bool can = (fd >= 0 && mkdirat(fd, "a", 0700) == 0 && mkdirat(fd, "b", 0700) == 0 &&
 	                  renameat2(fd, "a", fd, "b", RENAME_EXCHANGE) == 0) ||
@@ -167,7 +167,6 @@ static bool can_exchange_in(const char *parent)
 	if (fd >= 0)
 		(void)disk_remove(AT_FDCWD, probe);
 	disk_close(fd);
-	free(probe);
 	return can;
 }
 
@@ -208,13 +207,12 @@ static void choose_place(struct state_dir *s, const struct mountinfo *mounts, bo
 int state_share(struct state_dir *s)
 {
 	const enum place old = s->is_inside ? INSIDE : s->is_shared ? BESIDE_SHARED : BESIDE;
-	char *path = mem_strdup(s->path);
+	SCOPED(mem_free_text) char *path = mem_strdup(s->path);
 	int rc = -EXDEV;
 
 	(void)set_place(s, BESIDE_SHARED);
 	if (may_be_beside(s))
 		rc = disk_result(rename(path, s->path));
-	free(path);
 	if (rc == 0)
 		(void)disk_flush_dir(s->fd, "..");
 	else
@@ -340,6 +338,7 @@ void state_close(struct state_dir *s)
 
 int state_reopen_dir(struct state_dir *s)
 {
+	SCOPED(mem_free_text)
 	char *path = mem_printf("..%s", s->is_inside ? "" : strrchr(s->dir, '/'));
 	int fd = disk_open_dir(s->fd, path);
 	struct stat old;
@@ -347,7 +346,6 @@ int state_reopen_dir(struct state_dir *s)
 	if (fd == -ENOENT && mkdirat(s->fd, path, 0700) == 0 &&
 	    (fd = disk_open_dir(s->fd, path)) >= 0 && fstat(s->dir_fd, &old) == 0)
 		(void)disk_set_attr(fd, disk_attr_of(&old));
-	free(path);
 	if (fd < 0 || !is_same_volume(find_volume(fd, ""), find_volume(s->fd, ""))) {
 		disk_close(fd);
 		return fd < 0 ? fd : -EXDEV;

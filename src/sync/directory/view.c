@@ -254,10 +254,9 @@ static int remove_spare(struct view *v)
 static int exchange_with_dir(struct view *v, const char *name)
 {
 	struct state_dir *s = v->state;
-	char *dir = mem_printf("..%s", strrchr(s->dir, '/'));
+	SCOPED(mem_free_text) char *dir = mem_printf("..%s", strrchr(s->dir, '/'));
 	int rc = disk_result(renameat2(s->fd, name, s->fd, dir, RENAME_EXCHANGE));
 
-	free(dir);
 	if (rc != 0 || (rc = state_reopen_dir(s)) != 0)
 		return rc;
 	/* Ignore errors, because sync may lack permission to read the parent directory. */

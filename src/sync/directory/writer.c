@@ -74,14 +74,13 @@ static int fill_file(const struct writer *w, int fd, const struct entry *e, cons
 
 static int create_link(const struct writer *w, int at, const char *name, const struct entry *e)
 {
-	struct buf target = {0};
+	SCOPED(buf_free) struct buf target = {0};
 	int rc = pack_read_whole(&w->change->copies->pack, e->data, &target);
 
 	buf_put_u8(&target, 0);
 	if (rc == 0 && (symlinkat((char *)target.data, at, name) != 0 ||
 	                fchownat(at, name, e->attr.uid, e->attr.gid, AT_SYMLINK_NOFOLLOW) != 0))
 		rc = -errno;
-	buf_free(&target);
 	return rc;
 }
 

@@ -130,13 +130,10 @@ static int open_state(struct machine *m, struct rfs_err *err)
 
 static int save_stored(struct machine *m, struct rfs_err *err)
 {
-	struct buf text = {0};
-	int rc;
+	SCOPED(buf_free) struct buf text = {0};
 
 	sync_report_put(&text, &m->stored);
-	rc = machine_shell.save(m, fs_str_of_buf(&text), err);
-	buf_free(&text);
-	return rc;
+	return machine_shell.save(m, fs_str_of_buf(&text), err);
 }
 
 static int bind_to_key(struct machine *m, const struct consent *consent, struct rfs_err *err)

@@ -255,6 +255,7 @@ bool steps_was_stopped_by_user(const struct steps *s)
  * reached its start rate limit. The option --job-mode=fail keeps the unit from starting while the host shuts down. */
 static int start_unit(struct steps *s, const char *unit, struct rfs_err *err)
 {
+	SCOPED(mem_free_text)
 	char *command = mem_printf(
 	        "%s 2>/dev/null; %s", SHELL_LINE("systemctl", "reset-failed", "--", unit).text,
 	        SHELL_LINE("systemctl", "start", "--job-mode=fail", "--no-ask-password", "--", unit)
@@ -263,7 +264,6 @@ static int start_unit(struct steps *s, const char *unit, struct rfs_err *err)
 	        &(struct attempt){s, "systemctl start", command, .purpose = SYNC_FOR_ROLLBACK},
 	        err);
 
-	free(command);
 	s->has_checked = false;
 	return rc;
 }

@@ -14,14 +14,13 @@ struct past_stamp who_of_event(const struct wire_event *e)
 
 void who_put_on_terminal(struct buf *b, const char *prefix, const struct past_stamp *who)
 {
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	past_put_source(&text, who);
 	if (text.len > 0 && isatty(STDOUT_FILENO)) {
 		buf_printf(b, "%s", prefix);
 		text_put_escaped(b, (const char *)text.data, text.len);
 	}
-	buf_free(&text);
 }
 
 static void set_if_known(json_t *o, const char *field, struct fs_str name)

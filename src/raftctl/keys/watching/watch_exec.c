@@ -55,7 +55,7 @@ static void add_key(struct watch_exec *x, struct fs_str name)
 static void add_line(struct watch_lines *all, const struct past_stamp *who,
                      void (*put)(struct buf *b, const struct past_stamp *who))
 {
-	struct buf raw = {0}, line = {0};
+	SCOPED(buf_free) struct buf raw = {0}, line = {0};
 
 	put(&raw, who);
 	buf_put_u8(&line, '\n');
@@ -67,8 +67,6 @@ static void add_line(struct watch_lines *all, const struct past_stamp *who,
 	    memmem(all->text.data + all->passed, all->text.len - all->passed, line.data,
 	           line.len) == NULL)
 		buf_put(&all->text, line.data + 1, line.len - 1);
-	buf_free(&raw);
-	buf_free(&line);
 }
 
 void watch_exec_add(struct watch_exec *x, const struct wire_event *e)
@@ -115,17 +113,14 @@ void watch_exec_free(struct watch_exec *x)
 /* Returns a file with the keys, or -errno. A pipe could block raftctl if the command does not read it. */
 static int write_keys(struct watch_exec *x)
 {
-	struct buf lines = {0};
-	int fd;
+	SCOPED(buf_free) struct buf lines = {0};
 
 	for (struct changed_key *k = x->keys; k != NULL; k = k->hh.next) {
 		k->is_new = false;
 		text_put_escaped(&lines, k->name, k->len);
 		buf_put_u8(&lines, '\n');
 	}
-	fd = value_memory_file(lines.data, lines.len);
-	buf_free(&lines);
-	return fd;
+	return value_memory_file(lines.data, lines.len);
 }
 
 /* Returns "NAME=lines". The caller frees it. */

@@ -56,7 +56,7 @@ static json_t *describe_watch(struct ctl *ctl, struct fs_str prefix)
 	size_t n = survey_sort_nodes(
 	        cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS), nodes);
 	json_t *ids = json_object(), *json;
-	struct buf text = {0};
+	SCOPED(buf_free) struct buf text = {0};
 
 	for (size_t i = 0; i < n; i++) {
 		const struct wire_status *st = &nodes[i]->status;
@@ -70,7 +70,6 @@ static json_t *describe_watch(struct ctl *ctl, struct fs_str prefix)
 	text_put_escaped(&text, prefix.p, prefix.len);
 	buf_put_u8(&text, 0);
 	json = json_pack("{s:s, s:o}", "prefix", (const char *)text.data, "nodes", ids);
-	buf_free(&text);
 	return json;
 }
 
@@ -151,10 +150,11 @@ bool watch_state_is_outdated(const struct watch_state *s, struct watch_pos next)
 
 static FILE *create_temporary(const struct watch_state *s, char temporary[PATH_MAX], struct rfs_err *err)
 {
-	char *marked = mem_printf("%.*s" TEMPORARY_NAME, (int)(basename(s->path) - s->path), s->path);
+	SCOPED(mem_free_text)
+	char *marked =
+	        mem_printf("%.*s" TEMPORARY_NAME, (int)(basename(s->path) - s->path), s->path);
 	FILE *f = fsdir_new_file(s->is_in_mount ? marked : s->path, temporary, err);
 
-	free(marked);
 	return f;
 }
 

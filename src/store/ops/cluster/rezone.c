@@ -218,7 +218,7 @@ static void drop_needless_dirs(const struct access_table *t, struct access_table
  * differed. */
 static bool install_draft(struct store *s, struct access_table *draft)
 {
-	struct buf before = {0}, after = {0};
+	SCOPED(buf_free) struct buf before = {0}, after = {0};
 	bool differs;
 
 	access_encode(s->zones->table, &before);
@@ -226,8 +226,6 @@ static bool install_draft(struct store *s, struct access_table *draft)
 	differs = before.len != after.len || memcmp(before.data, after.data, after.len) != 0;
 	if (differs)
 		store_rights_install(s, &after);
-	buf_free(&before);
-	buf_free(&after);
 	return differs;
 }
 

@@ -9,14 +9,13 @@
 
 int store_rights_check_limits(struct access_table *draft)
 {
-	struct buf encoded = {0};
+	SCOPED(buf_free) struct buf encoded = {0};
 	size_t zones = 0, bytes;
 
 	for (size_t i = 0; i < draft->n_dirs; i++)
 		zones += draft->dirs[i].zone != 0;
 	access_encode(draft, &encoded);
 	bytes = encoded.len - draft->former_bytes.len;
-	buf_free(&encoded);
 	return zones > ACCESS_ZONES_MAX || bytes > ACCESS_TABLE_BYTES_MAX ? -EUSERS : 0;
 }
 

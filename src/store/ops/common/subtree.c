@@ -15,7 +15,7 @@
 #define MEMBER_SLOT_BITS 17u
 static_assert(STORE_QUOTA_TAGGED_MAX < UINT16_MAX, "positions must fit into a 16-bit slot");
 static_assert(STORE_QUOTA_TAGGED_MAX == ACCESS_NEW_ZONE_INODES_MAX,
-               "raftctl must use the same limit to predict -E2BIG");
+              "raftctl must use the same limit to predict -E2BIG");
 
 void store_subtree_free(struct store_subtree *all)
 {

@@ -122,13 +122,12 @@ static void add_former(const struct store *s, struct plan *p, const struct acces
 {
 	struct access_former f = {dir->zone, dir->ino, zone_top_of(above)->zone,
 	                          .is_closed = access_closes(store_access_table(s), dir, above)};
-	struct buf levels = {0};
+	SCOPED(buf_free) struct buf levels = {0};
 
 	f.history = store_zone_history(s, dir->zone, &f.last_point);
 	access_levels_put(&levels, dir);
 	f.levels = fs_str_of_buf(&levels);
 	access_former_put(&p->formers, &f);
-	buf_free(&levels);
 }
 
 /* Add a directory to the new table of access rules, unless it is there already. */

@@ -119,7 +119,7 @@ static void mark_deployed(struct store *s, struct fs_str path)
 
 int store_op_deploy(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	struct buf bytes = {0};
+	SCOPED(buf_free) struct buf bytes = {0};
 	struct deploying d = {0};
 	struct store_inode root;
 	int rc = op->deploy.excluded.len <= DEPLOY_EXCLUDED_BYTES_MAX ? 0 : -E2BIG;
@@ -140,6 +140,5 @@ int store_op_deploy(struct store *s, const struct fs_op *op, struct fs_result *r
 	 * leader decides what the history keeps. */
 	if (s->notes->pace != PACE_NONE)
 		s->notes->pace = PACE_CALM;
-	buf_free(&bytes);
 	return rc;
 }

@@ -27,7 +27,7 @@
 #include "../common/zone_move.h"
 
 static_assert(RESTORE_LINKS_MAX < STORE_NEW_NAMES_MAX,
-               "each link that one RESTORE adds needs its own record key");
+              "each link that one RESTORE adds needs its own record key");
 
 struct loaded_step {
 	struct restore_step t;
