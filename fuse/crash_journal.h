@@ -13,7 +13,7 @@
 
 /* Create the journal of `m`, unless it exists. Returns its descriptor, which the caller must not close,
  * or -errno. */
-int crash_journal_start(const struct mount *m);
+[[nodiscard]] int crash_journal_start(const struct mount *m);
 void crash_journal_free(struct crash_journal *j);
 
 /* Read a request from `device` like read(2). If it is a lookup, it also stays in the journal. */

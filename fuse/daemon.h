@@ -7,7 +7,7 @@
 
 /* Continue in a child process. The parent exits in this function and does not return. Call it
  * before any thread or event loop exists. Returns 0 or -errno. */
-int daemon_fork(struct rfs_err *err);
+[[nodiscard]] int daemon_fork(struct rfs_err *err);
 
 /* Called in the child: let the parent exit with `code`, and leave its terminal. From then on stderr
  * goes to `logfile` (NULL: nowhere). Without daemon_fork() this does nothing. False: the parent has

@@ -15,12 +15,12 @@
 
 /* Pass the requests on the descriptor of m->session to libfuse from now on. When the kernel ends the
  * session, set m->session_ended and call `on_ended`. Returns 0 or -errno; after an error, do not close. */
-int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m));
+[[nodiscard]] int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m));
 
 /* Implements mount_kernel.write_reply (core/shell.h). A collected reply counts as written: the kernel refuses it only
  * if the session has ended. */
-int device_write_reply(struct mount *core, fuse_req_t req, int errnum, const void *body,
-                       size_t len);
+[[nodiscard]] int device_write_reply(struct mount *core, fuse_req_t req, int errnum,
+                                     const void *body, size_t len);
 
 /* Implements mount_kernel.acknowledge_write. */
 void device_acknowledge_write(struct mount *core, uint64_t unique, size_t size);

@@ -15,14 +15,16 @@ struct embedded {
 };
 
 /* Find or create the embedded node's data directory, and configure the node. 0 or -errno. */
-int embedded_config(struct embedded *e, struct config *cfg, struct rfs_err *err);
+[[nodiscard]] int embedded_config(struct embedded *e, struct config *cfg, struct rfs_err *err);
 
 /* Write the embedded node's address to its file, atomically. If the disk is full, return 0, and
  * keep trying until embedded_stop_publishing(). */
-int embedded_publish(struct embedded *e, uv_loop_t *loop, uint16_t port, struct rfs_err *err);
+[[nodiscard]] int embedded_publish(struct embedded *e, uv_loop_t *loop, uint16_t port,
+                                   struct rfs_err *err);
 void embedded_stop_publishing(struct embedded *e);
 
 /* Set cfg->nodes[0] to the address of the node that another process runs. 0 or -errno. */
-int embedded_read_endpoint(const struct embedded *e, struct config *cfg, struct rfs_err *err);
+[[nodiscard]] int embedded_read_endpoint(const struct embedded *e, struct config *cfg,
+                                         struct rfs_err *err);
 
 #endif

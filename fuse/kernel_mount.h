@@ -13,7 +13,7 @@ struct kernel_mount {
 };
 
 /* Move this process into a mount namespace, such as /proc/PID/ns/mnt. The process must be single-threaded. */
-int kernel_mount_enter_namespace(const char *path, struct rfs_err *err);
+[[nodiscard]] int kernel_mount_enter_namespace(const char *path, struct rfs_err *err);
 
 /* Returns the options for fuse_session_new(), which the caller must free. Unless `has_selinux` is set, SELinux options
  * such as context= are left out, because the kernel would reject them. mount(8) does the same. */
@@ -27,7 +27,8 @@ bool kernel_mount_read_flags(int mount_id, uint64_t *flags);
 
 /* Mount a session that was created with these options. Returns 0, or -errno; after an error of
  * libfuse, `err` is empty and libfuse has logged the reason. */
-int kernel_mount(struct fuse_session *session, const struct kernel_mount *s, struct rfs_err *err);
+[[nodiscard]] int kernel_mount(struct fuse_session *session, const struct kernel_mount *s,
+                               struct rfs_err *err);
 /* Give `session` a descriptor that is already mounted. If this returns true, fuse_session_destroy() closes it. */
 bool kernel_mount_adopt(struct fuse_session *session, int device);
 

@@ -5,7 +5,7 @@
 #include "../src/base/buf.h"
 
 /* Returns the descriptor of a read-only file in memory with these bytes, or -errno. */
-int memory_file_write(const struct buf *bytes);
+[[nodiscard]] int memory_file_write(const struct buf *bytes);
 
 struct memory_map {
 	void *p; /* read-only; NULL: nothing is mapped */
@@ -13,7 +13,7 @@ struct memory_map {
 };
 
 /* Map a file that memory_file_write() has created. Returns 0, -EINVAL if `fd` is another kind of file, or -errno. */
-int memory_file_map(int fd, struct memory_map *map);
+[[nodiscard]] int memory_file_map(int fd, struct memory_map *map);
 void memory_file_unmap(struct memory_map *map);
 
 #endif

@@ -134,8 +134,8 @@ struct mount_settings {
 };
 
 /* Mount, and answer requests from then on. `c` must outlive the mount. 0 or -errno. */
-int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
-                const struct mount_settings *s, struct rfs_err *err);
+[[nodiscard]] int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
+                              const struct mount_settings *s, struct rfs_err *err);
 
 /* Call this when the result of available_state() has changed. */
 void mount_update_available(struct mount *m);
@@ -159,14 +159,14 @@ void mount_continue(struct mount *m);
 void mount_save(const struct mount *m, struct buf *state);
 /* The same without files, locks and session. False: the kernel has not begun the session yet. */
 bool mount_save_connection(const struct mount *m, struct buf *state);
-int mount_device(const struct mount *m); /* the descriptor of /dev/fuse */
+[[nodiscard]] int mount_device(const struct mount *m); /* the descriptor of /dev/fuse */
 
 /* Like mount_start(), but continue a saved mount, and take its `device`. Neither the kernel nor the
  * cluster notices that before mount_serve(), which must follow in the same event unless the process
  * exits. Borrows the bytes of `saved` until then. After an error, `c` and `device` are unchanged. */
-int mount_adopt(struct mount **out, uv_loop_t *loop, struct client *c,
-                const struct mount_settings *s, int device, const struct saved_mount *saved,
-                struct rfs_err *err);
+[[nodiscard]] int mount_adopt(struct mount **out, uv_loop_t *loop, struct client *c,
+                              const struct mount_settings *s, int device,
+                              const struct saved_mount *saved, struct rfs_err *err);
 void mount_serve(struct mount *m);
 
 #endif

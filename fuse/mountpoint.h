@@ -15,21 +15,22 @@
 /* Check that raftfs can mount at `path`, and write its absolute path to `resolved`.
  * Logs a warning if the mount would hide files.
  * Errors: -EBUSY (another raftfs is mounted there), and others. */
-int mountpoint_prepare(const char *path, char resolved[MOUNTPOINT_PATH_MAX], struct rfs_err *err);
+[[nodiscard]] int mountpoint_prepare(const char *path, char resolved[MOUNTPOINT_PATH_MAX],
+                                     struct rfs_err *err);
 /* Unlock the mountpoint after mounting. Until then no other raftfs can mount there. */
 void mountpoint_is_mounted(void);
 
 /* Unmount the dead mounts at `path`; if `keeps_one`, all but the lowest. Returns 1 if a dead mount
  * remains, 0 if none does, -EBUSY if a live raftfs is mounted there, or another -errno. */
-int mountpoint_unmount_dead(const char *path, bool keeps_one, struct rfs_err *err);
+[[nodiscard]] int mountpoint_unmount_dead(const char *path, bool keeps_one, struct rfs_err *err);
 /* The id of the mount of raftfs that the topmost one at `path` covers; -1: there is none. */
-int mountpoint_covered_id(const char *path);
+[[nodiscard]] int mountpoint_covered_id(const char *path);
 
 /* Unmount the topmost mount at `path`, if its id is `mount_id` (-1: any). Its open files can be
  * used until they are closed. 0 or -errno. Thread: any. */
-int mountpoint_detach(const char *path, int mount_id);
+[[nodiscard]] int mountpoint_detach(const char *path, int mount_id);
 
 /* The id of the mount that contains `path` (/proc/self/mountinfo); -1: unknown. Thread: any. */
-int mountpoint_id(const char *path);
+[[nodiscard]] int mountpoint_id(const char *path);
 
 #endif

@@ -86,8 +86,8 @@ static inline uint64_t options_kernel_flags(const struct mount_options *o)
 }
 
 /* Parse a node id. `name` is "--id " or "-o id=", for the error message. */
-int options_parse_id(struct mount_options *o, const char *name, const char *text,
-                     struct rfs_err *err);
+[[nodiscard]] int options_parse_id(struct mount_options *o, const char *name, const char *text,
+                                   struct rfs_err *err);
 
 /* Returns the row of an option, or NULL. An option of raftfs also matches without its value, so that the error can
  * name the mistake. */
@@ -101,6 +101,7 @@ char *options_cut_word(char **rest);
 bool options_list_has(const char *list, const char *word);
 
 /* Parse the list after one -o. Errors: -EINVAL; `err` names the option. */
-int options_parse_list(struct mount_options *o, const char *list, struct rfs_err *err);
+[[nodiscard]] int options_parse_list(struct mount_options *o, const char *list,
+                                     struct rfs_err *err);
 
 #endif

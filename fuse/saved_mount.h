@@ -44,17 +44,19 @@ void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struc
 void saved_mount_finish(struct buf *out);
 
 /* Returns 0 if this process can continue a mount of `release`, and otherwise RFS_EVERSION. */
-int saved_mount_check_release(const char *release, struct rfs_err *err);
+[[nodiscard]] int saved_mount_check_release(const char *release, struct rfs_err *err);
 
 /* Decode and check a saved mount. `s` borrows `p`. Errors: RFS_ECORRUPT; RFS_EVERSION, also if its release is too old.
  * A state that has neither a release nor a core is accepted, because it is the same in 1.3.0 and before. */
-int saved_mount_read(struct saved_mount *s, const void *p, size_t n, struct rfs_err *err);
+[[nodiscard]] int saved_mount_read(struct saved_mount *s, const void *p, size_t n,
+                                   struct rfs_err *err);
 
 /* Check that a new process with the options `o` can continue the mount. Some options cannot change, because the kernel
  * got them at mount time, or because the session and the open files depend on them. Returns 0, or -EINVAL with the name
  * of the option in `err`. */
-int saved_mount_check_options(const struct saved_mount *s, const struct mount_options *o,
-                              const char *cluster, struct rfs_err *err);
+[[nodiscard]] int saved_mount_check_options(const struct saved_mount *s,
+                                            const struct mount_options *o, const char *cluster,
+                                            struct rfs_err *err);
 /* Whether the options of the saved mount need a cache lease (options_need_lease()). */
 bool saved_mount_has_lease(const struct saved_mount *s);
 /* Give `o` the flags nosuid and nodev of the saved mount. Its arguments need not name them, because they were not the

@@ -39,11 +39,11 @@ struct available_settings {
 
 /* Start to monitor the quorum, and connect to the local node or load the saved copy. Never calls a
  * callback itself. Errors: -errno: the directory for the saved copy cannot be used. */
-int available_start(struct available **out, uv_loop_t *loop, const struct available_settings *s,
-                    struct rfs_err *err);
+[[nodiscard]] int available_start(struct available **out, uv_loop_t *loop,
+                                  const struct available_settings *s, struct rfs_err *err);
 /* The same with any shell, which is copied. */
-int available_open(struct available **out, const struct available_shell *shell,
-                   const struct available_settings *s, struct rfs_err *err);
+[[nodiscard]] int available_open(struct available **out, const struct available_shell *shell,
+                                 const struct available_settings *s, struct rfs_err *err);
 /* Call no more callbacks, and keep the present state. Call this when the mount begins to stop. */
 void available_freeze(struct available *a);
 /* Takes `a`. Calls `stopped`, perhaps at once, when `a` has no connection any more. */

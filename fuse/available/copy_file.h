@@ -43,25 +43,27 @@ struct copy_origin {
  *
  * `is_inherited`: the previous process of the mount may still have the lock. Loading does not need it.
  * Storing waits for it, and fails with -EBUSY after some seconds. */
-int copy_file_open(struct copy_file **out, const struct copy_disk *disk, const char *dir,
-                   const struct copy_origin *origin, bool is_inherited, struct rfs_err *err);
+[[nodiscard]] int copy_file_open(struct copy_file **out, const struct copy_disk *disk,
+                                 const char *dir, const struct copy_origin *origin,
+                                 bool is_inherited, struct rfs_err *err);
 void copy_file_close(struct copy_file *f);
 
 /* Load the file into the empty copy `c`. A missing file is no error. After an error, `c` contains
  * the updates before the error, and can be used. Errors: RFS_ECORRUPT; RFS_EVERSION; RFS_EIDENTITY:
  * the copy has another origin; -EFBIG: the file is too large for a copy of `bytes_max`; -errno. */
-int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max, struct rfs_err *err);
+[[nodiscard]] int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max,
+                                 struct rfs_err *err);
 
 /* Store `c`, in which the `n` inodes in `changed` have changed once since the last call. Meanwhile
  * another thread may call copy_read(). After an error (-errno), the file keeps its older
  * updates. */
-int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,
-                    struct rfs_err *err);
+[[nodiscard]] int copy_file_store(struct copy_file *f, const struct copy *c,
+                                  const uint64_t *changed, size_t n, struct rfs_err *err);
 /* Let the next copy_file_store() write a new file. This function does not block. */
 void copy_file_stop_appending(struct copy_file *f);
 /* Like copy_file_store(), but nothing of the older updates remains, also after an error. */
-int copy_file_replace(struct copy_file *f, const struct copy *c, struct rfs_err *err);
+[[nodiscard]] int copy_file_replace(struct copy_file *f, const struct copy *c, struct rfs_err *err);
 /* Delete the stored copy. The directory stays locked. Error: -errno. */
-int copy_file_delete(struct copy_file *f, struct rfs_err *err);
+[[nodiscard]] int copy_file_delete(struct copy_file *f, struct rfs_err *err);
 
 #endif

@@ -23,9 +23,9 @@ struct saver;
 
 /* Load the copy in `dir`. If it cannot be loaded, log why, and begin with an empty one. Borrows `c`
  * until saver_close(). `is_inherited` and the errors: see copy_file_open(). */
-int saver_open(struct saver **out, const struct available_shell *shell, struct client *c,
-               const char *dir, const struct copy_origin *origin, uint64_t bytes_max,
-               bool is_inherited, struct rfs_err *err);
+[[nodiscard]] int saver_open(struct saver **out, const struct available_shell *shell,
+                             struct client *c, const char *dir, const struct copy_origin *origin,
+                             uint64_t bytes_max, bool is_inherited, struct rfs_err *err);
 /* Takes `s`. The loop keeps running until a write to the disk that has begun is complete. */
 void saver_close(struct saver *s);
 

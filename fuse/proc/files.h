@@ -16,7 +16,7 @@
 #include <sys/types.h>
 
 /* Open /proc/PID/`name` for reading. Returns -1 and sets errno if the process is not visible. */
-int proc_open(pid_t pid, const char *name);
+[[nodiscard]] int proc_open(pid_t pid, const char *name);
 /* Like proc_open(), but returns a stream, or NULL. */
 FILE *proc_open_stream(pid_t pid, const char *name);
 /* Read the beginning of /proc/PID/`name` into `text`, and end it with a NUL. Returns false if the file is empty or

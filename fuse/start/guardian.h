@@ -45,7 +45,7 @@ bool guardian_is_interim(void);
 
 /* Start a guardian process that keeps duplicates of the `n` descriptors in `fds`. The new guardian replaces the
  * previous one. Returns 0 or -errno. */
-int guardian_start(const struct guardian_owner *owner, const int *fds, size_t n);
+[[nodiscard]] int guardian_start(const struct guardian_owner *owner, const int *fds, size_t n);
 void guardian_stop(void);
 /* Receive up to `n` descriptors that the guardian process has kept from an earlier raftfs. They are written to `fds` in
  * their original order, and the rest of `fds` is not changed. If the earlier raftfs still runs, this function makes it

@@ -56,21 +56,21 @@ struct handover_offer {
 extern const struct fields handover_offer_fields;
 
 /* The next three functions return a non-blocking socket, or -errno. */
-int handover_listen(const char *mountpoint, const char *socket_name);
+[[nodiscard]] int handover_listen(const char *mountpoint, const char *socket_name);
 /* Accept a connection, and store the id of the connecting process in *pid. The id is 0 if that process is in another
  * PID namespace. Returns -EPERM if it belongs to another user. */
-int handover_accept(int listener, pid_t *pid);
+[[nodiscard]] int handover_accept(int listener, pid_t *pid);
 /* Connect to the process that listens for this mountpoint. Returns -ESRCH if no process of this user listens. */
-int handover_connect(const char *mountpoint, const char *socket_name);
+[[nodiscard]] int handover_connect(const char *mountpoint, const char *socket_name);
 
 /* Send the message `kind` with `n_fds` descriptors, which the caller keeps. Returns 0 or -errno. */
-int handover_send(int channel, enum handover_kind kind, const int *fds, size_t n_fds);
+[[nodiscard]] int handover_send(int channel, enum handover_kind kind, const int *fds, size_t n_fds);
 void handover_refuse(int channel, const char *why);
 
 /* Wait for the message `kind` with exactly `n_fds` descriptors, which the caller must close. Returns 0, -ETIMEDOUT,
  * -ECONNRESET if the other process has exited, -ECONNREFUSED if it sent HANDOVER_REFUSED, or RFS_EPROTO for any other
  * message. */
-int handover_receive(int channel, enum handover_kind kind, int *fds, size_t n_fds,
-                     uint64_t timeout_ms, struct rfs_err *err);
+[[nodiscard]] int handover_receive(int channel, enum handover_kind kind, int *fds, size_t n_fds,
+                                   uint64_t timeout_ms, struct rfs_err *err);
 
 #endif

@@ -92,28 +92,30 @@ struct program {
 };
 
 /* Print `err` to stderr, and return `status`. */
-int print_error(const struct rfs_err *err, int status);
+[[nodiscard]] int print_error(const struct rfs_err *err, int status);
 
 /* ---- starting, in this order ---- */
 
 /* Parse the command line of raftfs or mount.raftfs, and remember it. Errors: see options_parse(). */
-int program_parse_arguments(struct program *p, int argc, char **argv, struct rfs_err *err);
+[[nodiscard]] int program_parse_arguments(struct program *p, int argc, char **argv,
+                                          struct rfs_err *err);
 /* Whether a service or mount(8) has started raftfs, as at boot. An error may then go unseen, and a failed start would
  * leave an empty directory that programs mistake for the cluster's. */
 bool program_is_unattended(const struct program *p);
 /* Adapt the options to the mount that this process is going to continue. Errors: those of
  * saved_mount_check_options(); the options are then unchanged. */
-int program_adapt_options(struct program *p, const struct saved_mount *saved, struct rfs_err *err);
-int program_load_certificates(struct program *p);
+[[nodiscard]] int program_adapt_options(struct program *p, const struct saved_mount *saved,
+                                        struct rfs_err *err);
+[[nodiscard]] int program_load_certificates(struct program *p);
 /* Start the node that runs inside this process, if there is one. There is one with --id, and without a cluster file
  * (is_embedded). */
-int program_start_node(struct program *p);
-int program_start_client(struct program *p);
+[[nodiscard]] int program_start_node(struct program *p);
+[[nodiscard]] int program_start_client(struct program *p);
 struct mount_settings program_mount_settings(struct program *p);
 /* Load the mount that another process has saved, and return the result of mount_adopt(). After success, the caller must
  * call successor_serve(). */
-int program_adopt_mount(struct program *p, int device, const struct saved_mount *saved,
-                        struct rfs_err *err);
+[[nodiscard]] int program_adopt_mount(struct program *p, int device,
+                                      const struct saved_mount *saved, struct rfs_err *err);
 /* Put the mount in service, so that it outlasts a restart or a crash. Further calls do nothing. */
 void program_begin_serving(struct program *p);
 /* Do that, and notify the waiting parent process and the service manager that the mount works. Further calls do
@@ -122,8 +124,8 @@ void program_become_ready(struct program *p);
 
 /* Load the certificate with which the mount connects to the nodes. Unlike the other functions, this one prints nothing,
  * and returns 0 or a negative error code. */
-int program_load_client_certificate(const struct program *p, struct tls_context **tls,
-                                    struct rfs_err *err);
+[[nodiscard]] int program_load_client_certificate(const struct program *p, struct tls_context **tls,
+                                                  struct rfs_err *err);
 
 /* ---- stopping ---- */
 

@@ -12,6 +12,6 @@ bool restart_handle_signal(struct program *p, int number);
 bool restart_find_mount(struct program *p);
 /* Serve the mount that restart_find_mount() has found. The client must have started. Returns 0, or prints
  * the reason and returns an exit code. */
-int restart_resume(struct program *p);
+[[nodiscard]] int restart_resume(struct program *p);
 
 #endif

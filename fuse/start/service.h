@@ -33,7 +33,7 @@ bool service_runs_this_process(void);
 bool service_can_store(void);
 /* For a restart: pass the whole state and `device` to the guardian or the service manager, in place of what was stored
  * before. The caller keeps `device`. Returns 0 or -errno. */
-int service_store(const struct buf *state, int device);
+[[nodiscard]] int service_store(const struct buf *state, int device);
 /* Store what the next process needs to continue the mount after a crash. A failure is only logged. */
 void service_store_for_crash(void);
 /* Make the guardian or the service manager close the mount's descriptors, so that no later process continues the

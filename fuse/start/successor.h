@@ -8,10 +8,10 @@
 /* Get the description of the mount (struct handover_offer) from the process that serves it, and set
  * p->inherited. If the command line names no cluster, node or option, replace p->options by those of
  * that process. */
-int successor_find_mount(struct program *p);
+[[nodiscard]] int successor_find_mount(struct program *p);
 /* Check that the new options differ from the mount's only where that is allowed. The cluster file must have been
  * loaded. */
-int successor_check_options(struct program *p);
+[[nodiscard]] int successor_check_options(struct program *p);
 /* Start the handover. The client must be running. If the handover fails, the process exits from within the event
  * loop. */
 void successor_start(struct program *p);
@@ -22,6 +22,6 @@ void successor_serve(struct program *p);
 /* Only ask the process that serves p->mountpoint for its options, store them in p->options, and enter its working
  * directory. Errors: -ESRCH if this user has no such process, -ECONNREFUSED if that process refuses for now, and
  * others. */
-int successor_copy_options(struct program *p, struct rfs_err *err);
+[[nodiscard]] int successor_copy_options(struct program *p, struct rfs_err *err);
 
 #endif

@@ -29,7 +29,7 @@ struct api;
 
 struct api *api_new(uv_loop_t *loop, const struct api_opts *opts);
 /* Begin to accept connections. Errors: those of listen_open(); api_stop() is needed anyway. */
-int api_listen(struct api *a, struct rfs_err *err);
+[[nodiscard]] int api_listen(struct api *a, struct rfs_err *err);
 /* Close all connections. Later, the API frees itself and calls api_opts.stopped(). */
 void api_stop(struct api *a);
 

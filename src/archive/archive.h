@@ -76,7 +76,7 @@ struct copying {
 
 /* Set x->is_tar from the ending of x->path, in any case, unless that is an existing directory.
  * Refuses the endings of other archives. */
-int archive_choose_kind(struct copying *x);
+[[nodiscard]] int archive_choose_kind(struct copying *x);
 /* Returns the ARCHIVE_FILTER_* for the name of a tar file that archive_choose_kind() has accepted. */
 int archive_filter_of_path(const char *path);
 
@@ -88,7 +88,7 @@ int archive_filter_of_path(const char *path);
  * Any client of the cluster can create a set-user-ID file that belongs to root. If root exported
  * it, every user of this host could become root. So set-user-ID and set-group-ID bits of files,
  * file capabilities and device nodes are exported only with x->keeps_privileges. */
-int archive_export(struct copying *x, const char *key);
+[[nodiscard]] int archive_export(struct copying *x, const char *key);
 
 /* Where an export goes. The files of a directory come between its `add` and its `leave`. `open` and
  * `close` do the same for the copied directory itself. */
@@ -104,7 +104,7 @@ extern const struct archive_sink archive_to_dir, archive_to_tar;
 
 /* Import all files of the directory or tar file x->path below `key`. Replaces existing
  * files after plan_confirm(), but not directories. */
-int archive_import(struct copying *x, const char *key);
+[[nodiscard]] int archive_import(struct copying *x, const char *key);
 
 /* Where the files of an import go. */
 struct archive_importer {
@@ -122,8 +122,8 @@ struct archive_importer {
 };
 /* Call im->add() for each file of the open directory or tar file `fd`. Without im->bytes_max, a tar file is
  * checked completely before the first call. */
-int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd);
-int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd);
+[[nodiscard]] int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd);
+[[nodiscard]] int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd);
 
 static inline int archive_read_source(struct copying *x, const struct archive_importer *im, int fd)
 {
@@ -135,9 +135,9 @@ static inline int archive_read_source(struct copying *x, const struct archive_im
 /* Pass the files of an import to archive_preview_add(), and then ask the user. `lookup` finds the
  * cluster's file for `e`, whose key is x->key. */
 struct archive_preview *archive_preview_new(struct copying *x);
-int archive_preview_add(struct archive_preview *p, struct archive_entry *e,
-                        const struct fs_op *lookup);
-int archive_preview_confirm(struct archive_preview *p);
+[[nodiscard]] int archive_preview_add(struct archive_preview *p, struct archive_entry *e,
+                                      const struct fs_op *lookup);
+[[nodiscard]] int archive_preview_confirm(struct archive_preview *p);
 void archive_preview_free(struct archive_preview *p);
 
 /* ---- archive_acl.c ---- */
@@ -165,7 +165,7 @@ enum archive_key_kind {
 };
 
 /* Add to `e` how etcd's API knows the current file, which is the regular file `ino`. */
-int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t ino);
+[[nodiscard]] int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t ino);
 enum archive_key_kind archive_key_kind(struct archive_entry *e);
 bool archive_is_key_xattr(const char *name); /* archive_describe_key() has added it */
 /* ETCD_BARE or ETCD_SLASH, if the file was exactly such a key; otherwise ETCD_EITHER. */
@@ -173,22 +173,22 @@ enum etcd_spelling archive_exact_spelling(struct archive_entry *e);
 /* Whether the key also answers to its spelling if the copy loses that attribute. */
 bool archive_has_loose_spelling(struct archive_entry *e);
 /* Store the current file through the API. *ino is its file; 0: archive_missing() was called. */
-int archive_put_key(struct copying *x, struct archive_entry *e, const struct buf *value,
-                    uint64_t *ino);
+[[nodiscard]] int archive_put_key(struct copying *x, struct archive_entry *e,
+                                  const struct buf *value, uint64_t *ino);
 
 /* ---- archive.c: functions for export and import ---- */
 
 /* Prepare to copy the cluster's directory `key`. Until archive_end(), the process has the C locale, and may have
  * another working directory. Call archive_end() even after a failure; it fails if the copy has failed or is
  * incomplete. */
-int archive_begin(struct copying *x, const char *key, bool is_import);
-int archive_end(struct copying *x);
+[[nodiscard]] int archive_begin(struct copying *x, const char *key, bool is_import);
+[[nodiscard]] int archive_end(struct copying *x);
 /* Open x->path. The caller closes *fd. */
-int archive_open_source(struct copying *x, int *fd);
+[[nodiscard]] int archive_open_source(struct copying *x, int *fd);
 /* Like connection_read(). */
 ssize_t archive_read_input(const struct copying *x, int fd, void *to, size_t n);
-int archive_failed(struct copying *x); /* fail with x->archive's error */
-int archive_interrupted(struct copying *x);
+[[nodiscard]] int archive_failed(struct copying *x); /* fail with x->archive's error */
+[[nodiscard]] int archive_interrupted(struct copying *x);
 /* Whether the result `rc` of libarchive means that nothing was lost. */
 bool archive_is_fine(const struct copying *x, int rc);
 /* Warn that the copy of the file `name` lacks something. The copy continues, but fails at its end. */
@@ -198,14 +198,15 @@ const char *archive_key(struct copying *x); /* the key of the current file as a 
  * key that the user gave. Returns NULL, or what is wrong with the path. */
 const char *archive_set_key(struct copying *x, const char *path);
 /* Replace `data` by the contents of the regular file `e`. Returns 0, or the error in `err`. */
-int archive_read_file(struct archive_entry *e, int fd, struct buf *data, struct rfs_err *err);
+[[nodiscard]] int archive_read_file(struct archive_entry *e, int fd, struct buf *data,
+                                    struct rfs_err *err);
 void archive_count(struct copying *x, struct archive_entry *e); /* count a copied file */
 /* If an earlier entry was the same file as `e`, make `e` a hard link to it. */
 void archive_link(struct copying *x, struct archive_entry *e);
 
 /* Pass a value to `write` in pieces; with `skips_holes`, only the parts that have data. */
 typedef int archive_write_fn(struct copying *x, void *ctx, const void *p, size_t n, off_t at);
-int archive_each_piece(struct copying *x, const struct cluster_value *v, bool skips_holes,
-                       archive_write_fn *write, void *ctx);
+[[nodiscard]] int archive_each_piece(struct copying *x, const struct cluster_value *v,
+                                     bool skips_holes, archive_write_fn *write, void *ctx);
 
 #endif

@@ -22,9 +22,9 @@ struct archive_file {
  * To replace a tar file, the disk needs space for both the old and the new one. The new file gets the owner, mode and
  * extended attributes of the old one. On a file system without O_TMPFILE, such as NFS, a killed export leaves
  * `.raftctl-export.*` beside the tar file. There, a killed export to a directory leaves a partial file. */
-int archive_file_open(struct archive_file *f, const char *path);
+[[nodiscard]] int archive_file_open(struct archive_file *f, const char *path);
 /* Close the stream, and rename the temporary file, if any, to the destination. Returns 0 or -errno. */
-int archive_file_finish(struct archive_file *f);
+[[nodiscard]] int archive_file_finish(struct archive_file *f);
 /* Close the stream, and delete the temporary file, if any. Does nothing after archive_file_finish(). */
 void archive_file_drop(struct archive_file *f);
 

@@ -22,17 +22,17 @@ struct age_values {
 
 /* Append the public keys from all values to `recipients`, one per line. If there are any, check that age
  * is installed and accepts them. Error: RFS_ECONFIG. */
-int age_parse_recipients(struct buf *recipients, const struct age_values *given,
-                         struct rfs_err *err);
+[[nodiscard]] int age_parse_recipients(struct buf *recipients, const struct age_values *given,
+                                       struct rfs_err *err);
 /* Generate a key pair, and append the public key to `recipients`. Returns the descriptor of an in-memory file that
  * holds the private key, or a negative error. */
-int age_create_key(struct buf *recipients, struct rfs_err *err);
+[[nodiscard]] int age_create_key(struct buf *recipients, struct rfs_err *err);
 /* Check that encrypting a backup for these recipients would work, by running age-keygen and age on empty
  * input. */
-int age_rehearse(const struct buf *recipients, struct rfs_err *err);
+[[nodiscard]] int age_rehearse(const struct buf *recipients, struct rfs_err *err);
 /* Copy the private key from the file `path`, or from standard input for "-", to a file in memory. Returns the
  * descriptor of that file, or a negative error. */
-int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err);
+[[nodiscard]] int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err);
 
 /* age_encrypt() and age_decrypt() start age, and return a stream for the plain text, or NULL. The caller may close the
  * descriptors after the call. If age fails, the stream reports an error, at the latest in fclose(3), and `err` gets the

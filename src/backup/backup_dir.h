@@ -51,8 +51,8 @@ struct backup_list {
 };
 /* List the finished backups in `dir`. Unless `maker` is NULL, list only those whose names have this CLUSTER@HOST part.
  * `list` must be zeroed before the call. */
-int backup_dir_list(const char *dir, const char *maker, struct backup_list *list,
-                    struct rfs_err *err);
+[[nodiscard]] int backup_dir_list(const char *dir, const char *maker, struct backup_list *list,
+                                  struct rfs_err *err);
 /* Like backup_dir_list(), but take the files from `lines`, a listing with one NAME;BYTES on each line. With
  * `is_partial`, list the unfinished backups instead of the finished ones. */
 void backup_list_parse(struct backup_list *list, const char *lines, const char *maker,
@@ -71,7 +71,9 @@ void backup_list_select_maker(struct backup_list *list, const char *maker);
 void backup_list_select_expired(struct backup_list *list, const struct backup_name *made,
                                 uint64_t keep);
 
-int backup_dir_delete(const char *dir, const struct backup_name *name, struct rfs_err *err);
-int backup_dir_delete_partial(const char *dir, const char *maker, struct rfs_err *err);
+[[nodiscard]] int backup_dir_delete(const char *dir, const struct backup_name *name,
+                                    struct rfs_err *err);
+[[nodiscard]] int backup_dir_delete_partial(const char *dir, const char *maker,
+                                            struct rfs_err *err);
 
 #endif

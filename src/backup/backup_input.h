@@ -42,9 +42,10 @@ struct backup_input {
 /* Find and open a backup. `in` must stay at the same address until it is closed.
  *
  * Errors: RFS_ECONFIG if the key, the program age or the user's choice is missing; otherwise -errno. */
-int backup_input_open(struct backup_input *in, struct backup_request request, struct rfs_err *err);
+[[nodiscard]] int backup_input_open(struct backup_input *in, struct backup_request request,
+                                    struct rfs_err *err);
 /* Close the backup, and return `rc`, the result of reading it. If decryption failed, return that error instead, because
  * it is the root cause. */
-int backup_input_close(struct backup_input *in, int rc, struct rfs_err *err);
+[[nodiscard]] int backup_input_close(struct backup_input *in, int rc, struct rfs_err *err);
 
 #endif

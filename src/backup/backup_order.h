@@ -19,7 +19,8 @@ void backup_order_sort(const char *dir, struct backup_list *list, int key);
 /* Record the log index of the new backup `made`. Then delete the oldest backups that have the same CLUSTER@HOST part
  * `maker`, so that `keep` remain. `made` is never deleted, nor is the newest backup that a majority of the nodes has
  * confirmed. */
-int backup_order_add(const char *dir, const char *maker, const struct backup_name *made,
-                     uint64_t keep, struct rfs_err *err);
+[[nodiscard]] int backup_order_add(const char *dir, const char *maker,
+                                   const struct backup_name *made, uint64_t keep,
+                                   struct rfs_err *err);
 
 #endif

@@ -35,9 +35,10 @@ struct backup_output {
 	struct progress progress;
 };
 
-int backup_output_write(struct backup_output *o, const void *chunk, size_t n, struct rfs_err *err);
+[[nodiscard]] int backup_output_write(struct backup_output *o, const void *chunk, size_t n,
+                                      struct rfs_err *err);
 /* Finish the backup. `rc` is the result of producing its chunks. If `rc` is an error, the file is removed, and an error
  * is returned. Afterwards, `o` can be reused: backup_output_write() begins a new file. */
-int backup_output_end(struct backup_output *o, int rc, struct rfs_err *err);
+[[nodiscard]] int backup_output_end(struct backup_output *o, int rc, struct rfs_err *err);
 
 #endif

@@ -50,7 +50,7 @@ struct backup_policy {
 
 /* Load a host's settings from `path`. plan->recipients must be empty before the call, and the caller frees it, also
  * after an error. Errors: -ENOENT, which leaves `plan` unchanged; RFS_ECONFIG for a damaged file; other -errno. */
-int backup_plan_load(struct backup_plan *plan, const char *path, struct rfs_err *err);
+[[nodiscard]] int backup_plan_load(struct backup_plan *plan, const char *path, struct rfs_err *err);
 /* Returns the settings as JSON text, which the caller frees. Returns NULL if a public key is not UTF-8. */
 char *backup_plan_format(const struct backup_plan *plan);
 /* Copy the cluster-wide `keep` and `recipients` from `policy` to the host's `plan`, except where the host has its own

@@ -23,15 +23,16 @@ struct backup_source {
 
 /* Do a linearizable read, and set from->min_index so that the backup will have every change that was acknowledged
  * before this call. Returns the errors of cluster_wait(). */
-int backup_source_ask_majority(struct backup_source *from, struct cluster *c);
+[[nodiscard]] int backup_source_ask_majority(struct backup_source *from, struct cluster *c);
 /* For a backup without a majority: choose the running node that has applied the most entries. Errors: RFS_ENOQUORUM if
  * no node with data responds, and those of survey_refused(). */
-int backup_source_ask_nodes(struct backup_source *from, struct cluster *c, struct rfs_err *err);
+[[nodiscard]] int backup_source_ask_nodes(struct backup_source *from, struct cluster *c,
+                                          struct rfs_err *err);
 
 /* Write the whole backup to `to`, and finish it with backup_output_end(). If from->stopped_dir is set, `c` need not
  * be connected. */
-int backup_source_copy(struct backup_source *from, struct cluster *c, struct backup_output *to,
-                       struct rfs_err *err);
+[[nodiscard]] int backup_source_copy(struct backup_source *from, struct cluster *c,
+                                     struct backup_output *to, struct rfs_err *err);
 /* Warn about a backup that backup_source_copy() created. There are two reasons: the backup could not be fully
  * verified, or it may be missing changes because no majority confirmed it. */
 void backup_source_warn(const struct backup_source *from, const struct backup_output *made);

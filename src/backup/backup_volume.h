@@ -8,6 +8,6 @@
 /* Set plan->volume to the mount point on which plan->dir is now. */
 void backup_volume_note(struct backup_plan *plan);
 /* Fail with -ENOMEDIUM unless plan->volume, and each mount point that /etc/fstab has above plan->dir, is mounted. */
-int backup_volume_check(const struct backup_plan *plan, struct rfs_err *err);
+[[nodiscard]] int backup_volume_check(const struct backup_plan *plan, struct rfs_err *err);
 
 #endif

@@ -22,6 +22,6 @@ void kept_backups_read(struct kept_backups *kept, const char *settings_dir);
  * have backups. A directory that cannot be read within `timeout_ms` stays in the list. */
 void kept_backups_find(struct kept_backups *kept, const char *cluster_file, uint64_t timeout_ms);
 /* Make the absolute path `dir` the first line of KEPT_BACKUPS_FILE. An error leaves the file as it was. */
-int kept_backups_add(const char *settings_dir, const char *dir, struct rfs_err *err);
+[[nodiscard]] int kept_backups_add(const char *settings_dir, const char *dir, struct rfs_err *err);
 
 #endif

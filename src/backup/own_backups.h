@@ -6,7 +6,8 @@
 #include "backup_plan.h"
 
 /* Load this host's settings for daily backups, if it has any, but not their public keys. */
-int own_backups_load_plan(const char *cluster_file, struct backup_plan *plan, struct rfs_err *err);
+[[nodiscard]] int own_backups_load_plan(const char *cluster_file, struct backup_plan *plan,
+                                        struct rfs_err *err);
 /* Make up the name of a backup of this host's cluster, for backup_names_share_cluster(). Returns false if `raftctl init`
  * or `join` has not set up this host. */
 bool own_backups_name(const char *cluster_file, struct backup_name *name);

@@ -19,7 +19,7 @@ struct rclone {
 bool rclone_is_remote(const char *name);
 /* Check that `remote` has the form NAME:PATH. rclone's other forms are refused, because they may contain credentials.
  * Error: RFS_ECONFIG. */
-int rclone_check_remote(const char *remote, struct rfs_err *err);
+[[nodiscard]] int rclone_check_remote(const char *remote, struct rfs_err *err);
 
 struct rclone_call {
 	/* rclone's subcommand and its one or two operands. `second` may be NULL. */
@@ -35,9 +35,10 @@ struct rclone_call {
 /* Run rclone, and wait for it to exit. It is killed if it hangs, after Ctrl-C, and when this process exits. Errors:
  * -ENOENT if the file or directory does not exist; -ENOEXEC if rclone cannot be started; -EINTR; -EIO; and those of
  * on_output(). */
-int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rfs_err *err);
+[[nodiscard]] int rclone_run(const struct rclone *r, const struct rclone_call *call,
+                             struct rfs_err *err);
 /* Like rclone_run(), but append the output to `text`. `text` then ends with a NUL, also after an error. */
-int rclone_read(const struct rclone *r, struct rclone_call call, struct buf *text,
-                struct rfs_err *err);
+[[nodiscard]] int rclone_read(const struct rclone *r, struct rclone_call call, struct buf *text,
+                              struct rfs_err *err);
 
 #endif

@@ -26,7 +26,7 @@ void dialog_report(const struct dialog *d, const char *fmt, ...)
 void dialog_warn(const struct dialog *d, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
 /* Error: -ECANCELED if the user declines, or cannot be asked. */
-int dialog_confirm(const struct dialog *d, struct failure *f, const char *fmt, ...)
+[[nodiscard]] int dialog_confirm(const struct dialog *d, struct failure *f, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
 
 #endif

@@ -52,7 +52,8 @@ int rfs_err_set(struct rfs_err *e, int code, const char *fmt, ...)
 void rfs_err_add_remedy(struct rfs_err *e, const char *command);
 
 /* Add a prefix and ": " at the beginning of an error message, and keep its remedy. Returns e->code. */
-int rfs_err_prefix(struct rfs_err *e, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+[[nodiscard]] int rfs_err_prefix(struct rfs_err *e, const char *fmt, ...)
+        __attribute__((format(printf, 2, 3)));
 
 /* A short text for a negative error code; a static string. Thread: any. */
 const char *rfs_strerror(int code);

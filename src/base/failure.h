@@ -24,17 +24,17 @@ struct failure {
 
 int failure_set(struct failure *f, int code, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
-int failure_vset(struct failure *f, int code, const char *fmt, va_list ap)
+[[nodiscard]] int failure_vset(struct failure *f, int code, const char *fmt, va_list ap)
         __attribute__((format(printf, 3, 0)));
 /* Take the code, the message and the remedy of `err`. */
-int failure_take(struct failure *f, const struct rfs_err *err);
+[[nodiscard]] int failure_take(struct failure *f, const struct rfs_err *err);
 
 /* Set a failure with a remedy, which is the text of a struct shell_line. The one line of `fmt` is escaped for a shell,
  * so avoid semicolons, parentheses and apostrophes in it. */
 int failure_offer(struct failure *f, int code, const char *remedy, const char *fmt, ...)
         __attribute__((format(printf, 4, 5)));
-int failure_voffer(struct failure *f, int code, const char *remedy, const char *fmt, va_list ap)
-        __attribute__((format(printf, 4, 0)));
+[[nodiscard]] int failure_voffer(struct failure *f, int code, const char *remedy, const char *fmt,
+                                 va_list ap) __attribute__((format(printf, 4, 0)));
 /* The same, and set remedy_needs_cluster. */
 int failure_offer_on_cluster(struct failure *f, int code, struct shell_line remedy, const char *fmt,
                              ...) __attribute__((format(printf, 4, 5)));

@@ -88,7 +88,8 @@ void fields_copy(const struct fields *m, const void *from, void *to, struct buf 
 
 /* Decode a message into `to`, which must be zeroed. Errors: RFS_ECORRUPT; also if the fields are
  * not in the order of their numbers, or if a value does not fit. */
-int fields_get(const void *p, size_t len, const struct fields *m, void *to, struct rfs_err *err);
+[[nodiscard]] int fields_get(const void *p, size_t len, const struct fields *m, void *to,
+                             struct rfs_err *err);
 /* Decode a message into a new struct, which the caller frees with free(). NULL: RFS_ECORRUPT. */
 void *fields_get_new(const void *p, size_t len, const struct fields *m, struct rfs_err *err);
 

@@ -13,7 +13,7 @@ void files_close(const int *fd);
 ssize_t files_read_start(const char *path, char *text, size_t size);
 
 /* Open a temporary file without a name in $TMPDIR, or else in `default_dir`. Returns -1 and sets errno on failure. */
-int files_open_temporary(const char *default_dir);
+[[nodiscard]] int files_open_temporary(const char *default_dir);
 
 /* Raise the soft limit of open files to the hard limit, and return it. On most systems the soft
  * limit is only 1,024, for programs that use select(2). This program does not use it. */

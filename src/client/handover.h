@@ -22,7 +22,7 @@ void client_await_session(struct client *c, bool awaits);
 
 /* Continue the session that client_save() has saved. Nothing is sent before the next client_turn(). After an error, `c`
  * is unchanged. Errors: RFS_ECORRUPT; -EBUSY: `c` already has a session. */
-int client_load(struct client *c, const void *state, size_t n, struct rfs_err *err);
+[[nodiscard]] int client_load(struct client *c, const void *state, size_t n, struct rfs_err *err);
 
 /* Attach a callback to a change that client_load() has loaded. Call this before the next client_turn(). Returns NULL if
  * there is no such change, or if it has a callback already. A change without a callback still takes effect. */

@@ -9,15 +9,16 @@
 
 /* Send a request to `node`, or to the leader if `node` is NULL. Returns the code of client_admin_cb, and copies the
  * reply's message to `text`. */
-int cluster_admin(struct cluster *c, const struct config_node *node, const struct wire_admin *what,
-                  char text[WIRE_TEXT_MAX]);
+[[nodiscard]] int cluster_admin(struct cluster *c, const struct config_node *node,
+                                const struct wire_admin *what, char text[WIRE_TEXT_MAX]);
 /* Say why cluster_admin() has failed with `code` and `text`. Returns `code`. */
-int cluster_explain_admin(const struct cluster *c, int code, const char *text, struct failure *f);
+[[nodiscard]] int cluster_explain_admin(const struct cluster *c, int code, const char *text,
+                                        struct failure *f);
 
 /* Send a request that reads or changes the roster, which lists the certificates that may connect. On success, `r` is
  * the resulting roster, and the caller frees it with roster_free(). */
-int cluster_admin_roster(struct cluster *c, const struct wire_admin *what, struct roster *r,
-                         struct failure *f);
+[[nodiscard]] int cluster_admin_roster(struct cluster *c, const struct wire_admin *what,
+                                       struct roster *r, struct failure *f);
 /* Fetch the roster from the leader. If the request fails, `r` is empty. */
 void cluster_try_roster(struct cluster *c, uint64_t timeout_ms, struct roster *r);
 

@@ -106,17 +106,17 @@ void cluster_drop_replies(struct cluster *c);
 void cluster_send(struct cluster *c, struct cluster_call *call, const struct fs_op *op);
 /* Wait for the reply, and return its result.err: a code of client_cb, or -EINTR after an interruption. If all nodes
  * refuse the connection, this returns RFS_EIDENTITY or RFS_EVERSION without waiting for the timeout. */
-int cluster_wait(struct cluster *c, struct cluster_call *call);
+[[nodiscard]] int cluster_wait(struct cluster *c, struct cluster_call *call);
 /* If `r` is the error -EACCES, save the reason in c->refusal. cluster_wait() calls this. */
 void cluster_note_refusal(struct cluster *c, const struct fs_result *r);
 
 /* cluster_send() and cluster_wait(). */
-int cluster_do(struct cluster *c, struct cluster_call *call, const struct fs_op *op);
+[[nodiscard]] int cluster_do(struct cluster *c, struct cluster_call *call, const struct fs_op *op);
 /* Like cluster_do(), but the caller frees nothing. result->data is valid until the next cluster_ask(), which most
  * functions with a cluster call. `result` may be NULL. */
-int cluster_ask(struct cluster *c, const struct fs_op *op, struct fs_result *result);
+[[nodiscard]] int cluster_ask(struct cluster *c, const struct fs_op *op, struct fs_result *result);
 /* Call cluster_ask(), and point the reader `data` at the reply's data. After an error, the reader is empty. */
-int cluster_ask_data(struct cluster *c, const struct fs_op *op, struct reader *data);
+[[nodiscard]] int cluster_ask_data(struct cluster *c, const struct fs_op *op, struct reader *data);
 
 /* The condition that a key has a certain version. Version 0 means that the key must not exist. */
 struct cluster_condition {
@@ -125,8 +125,8 @@ struct cluster_condition {
 };
 
 /* Like cluster_ask() for a change, which fails with RFS_EPRECONDITION unless `only_if` holds or is NULL. */
-int cluster_change(struct cluster *c, struct fs_op op, const struct cluster_condition *only_if,
-                   struct fs_result *result);
+[[nodiscard]] int cluster_change(struct cluster *c, struct fs_op op,
+                                 const struct cluster_condition *only_if, struct fs_result *result);
 
 /* Whether the error `code` means that no majority has answered in time. */
 bool cluster_is_unanswered(int code);

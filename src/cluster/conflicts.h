@@ -13,9 +13,10 @@ struct conflict_note {
 };
 
 /* Replace the note for the backups of the epoch `epoch`. If note->count is 0, remove it. */
-int conflicts_write(struct cluster *c, uint64_t epoch, const struct conflict_note *note);
+[[nodiscard]] int conflicts_write(struct cluster *c, uint64_t epoch,
+                                  const struct conflict_note *note);
 /* Read one of the notes. note->count stays 0 if there is none. */
-int conflicts_read(struct cluster *c, struct conflict_note *note);
-int conflicts_remove_all(struct cluster *c);
+[[nodiscard]] int conflicts_read(struct cluster *c, struct conflict_note *note);
+[[nodiscard]] int conflicts_remove_all(struct cluster *c);
 
 #endif

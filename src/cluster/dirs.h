@@ -7,21 +7,24 @@
 
 /* Get the attributes of the file whose path is the first `n` bytes of `path`; "" and "/" are the
  * top directory. Errors: those of cluster_wait(). */
-int cluster_resolve(struct cluster *c, const char *path, size_t n, struct fs_attr *attr);
+[[nodiscard]] int cluster_resolve(struct cluster *c, const char *path, size_t n,
+                                  struct fs_attr *attr);
 /* Prefetch the result of cluster_resolve(), as cluster_send_ahead() does. */
 void cluster_resolve_ahead(struct cluster *c, const char *path, size_t n);
 /* Narrow `attr` of the directory `key`, so that a copy of it admits only the users that can pass its parents. `at` is
  * for fs_op.at. Errors: those of cluster_wait(). */
-int cluster_close_like_parents(struct cluster *c, const char *key, uint64_t at,
-                               struct fs_attr *attr);
+[[nodiscard]] int cluster_close_like_parents(struct cluster *c, const char *key, uint64_t at,
+                                             struct fs_attr *attr);
 void cluster_resolve_parents_ahead(struct cluster *c, const char *key, uint64_t at);
-int cluster_lookup(struct cluster *c, uint64_t dir, struct fs_str name, struct fs_attr *attr);
+[[nodiscard]] int cluster_lookup(struct cluster *c, uint64_t dir, struct fs_str name,
+                                 struct fs_attr *attr);
 /* Get the target of a symbolic link. Errors: those of cluster_wait(). */
-int cluster_read_link(struct cluster *c, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1]);
+[[nodiscard]] int cluster_read_link(struct cluster *c, uint64_t ino,
+                                    char target[FS_PATH_BYTES_MAX + 1]);
 /* Find the first component that is a symbolic link in the first *n bytes of `path`. Sets *n to the length of the link's
  * path. Errors: -ENOENT if there is no link, and those of cluster_wait(). */
-int cluster_find_link(struct cluster *c, const char *path, size_t *n,
-                      char target[FS_PATH_BYTES_MAX + 1]);
+[[nodiscard]] int cluster_find_link(struct cluster *c, const char *path, size_t *n,
+                                    char target[FS_PATH_BYTES_MAX + 1]);
 
 const char *file_type_name(uint32_t mode); /* "file", "directory", "symlink" and so on */
 
@@ -41,7 +44,7 @@ struct dir_list {
 	size_t n_ahead; /* cluster_list_next_ahead() has handled the entries before this index */
 };
 /* Add the files in a directory to `dir`, which is all zero at first. Errors: as cluster_wait(). */
-int cluster_list_dir(struct cluster *c, uint64_t ino, struct dir_list *dir);
+[[nodiscard]] int cluster_list_dir(struct cluster *c, uint64_t ino, struct dir_list *dir);
 /* If `attr` describes a readable directory, prefetch the first page of cluster_list_dir() for it and return true. */
 bool cluster_list_ahead(struct cluster *c, const struct fs_attr *attr);
 /* Returns the entries (struct fs_dirent) that cluster_list_ahead() prefetched, if they have arrived and are still
@@ -61,14 +64,14 @@ void dir_list_free(struct dir_list *dir);
 /* Prefetch the first request that each of the functions below sends. */
 void cluster_find_table_ahead(struct cluster *c);
 /* Add the directory .raft/keys, if it exists, to the listing `top` of the top directory. */
-int cluster_add_table(struct cluster *c, struct dir_list *top);
+[[nodiscard]] int cluster_add_table(struct cluster *c, struct dir_list *top);
 /* Fill the empty `list` with the files in .raft/keys whose etcd keys are `dir` or below it. If `dir` is "", list all of
  * them. */
-int cluster_list_table(struct cluster *c, const char *dir, struct fs_attr *table,
-                       struct dir_list *list);
+[[nodiscard]] int cluster_list_table(struct cluster *c, const char *dir, struct fs_attr *table,
+                                     struct dir_list *list);
 /* Find the path in .raft/keys of the etcd key `key`. If there is none, try the key with its leading slash added or
  * removed. Returns -ENOENT if neither exists. */
-int cluster_find_table_key(struct cluster *c, const char *key,
-                           char path[KEY_TABLE_PATH_BYTES_MAX + 1]);
+[[nodiscard]] int cluster_find_table_key(struct cluster *c, const char *key,
+                                         char path[KEY_TABLE_PATH_BYTES_MAX + 1]);
 
 #endif

@@ -13,19 +13,20 @@
 /* The operation on `key` has failed with `code`. Set `is_change` if the caller modifies the key: after a timeout, the
  * message then says that the change may have happened. An interruption, and a value that keeps changing, get a code
  * for which cluster_is_unanswered() is true. */
-int cluster_explain(struct cluster *c, const char *key, int code, bool is_change,
-                    struct failure *f);
+[[nodiscard]] int cluster_explain(struct cluster *c, const char *key, int code, bool is_change,
+                                  struct failure *f);
 /* The same for an operation on the history. It also explains -ESTALE (the point was dropped). */
-int cluster_explain_history(struct cluster *c, const char *key, int code, bool is_change,
-                            struct failure *f);
+[[nodiscard]] int cluster_explain_history(struct cluster *c, const char *key, int code,
+                                          bool is_change, struct failure *f);
 
 /* The next two need TLS, and return -EACCES. */
 
 /* `what` needs a certificate with a higher role. */
-int cluster_refuse_role(const struct cluster *c, const char *what, enum cert_role needed,
-                        struct failure *f);
+[[nodiscard]] int cluster_refuse_role(const struct cluster *c, const char *what,
+                                      enum cert_role needed, struct failure *f);
 /* `what` needs access to `key`. */
-int cluster_refuse_right(const struct cluster *c, const char *what, enum access_level needed,
-                         const char *key, struct failure *f);
+[[nodiscard]] int cluster_refuse_right(const struct cluster *c, const char *what,
+                                       enum access_level needed, const char *key,
+                                       struct failure *f);
 
 #endif

@@ -18,13 +18,13 @@ struct lock_list {
 };
 
 /* Get the locks of `session`, or all locks if it is 0. Errors: those of cluster_wait(). */
-int lock_list_get(struct lock_list *all, uint64_t session);
+[[nodiscard]] int lock_list_get(struct lock_list *all, uint64_t session);
 void lock_list_send_ahead(struct cluster *c); /* prefetches the first page for lock_list_get() */
 /* Returns one of the locks on the inode `ino`, or NULL if it has none. */
 struct named_lock *lock_list_find(const struct lock_list *all, uint64_t ino);
 /* Walk the tree at and below `prefix`, and set `key` in the locks of the files there. Errors: those of
  * cluster_wait(). */
-int lock_list_find_keys(struct lock_list *all, const char *prefix);
+[[nodiscard]] int lock_list_find_keys(struct lock_list *all, const char *prefix);
 /* Returns who requested the lock. The strings of the result point into `l`. */
 struct past_stamp lock_list_who(const struct named_lock *l);
 void lock_list_free(struct lock_list *all);

@@ -13,11 +13,12 @@ struct moment {
 };
 
 /* Choose the moment: now. Send no read of a file before this has returned. Errors: those of cluster_wait(). */
-int moment_begin(struct cluster *c, struct moment *m);
+[[nodiscard]] int moment_begin(struct cluster *c, struct moment *m);
 
 /* Reads one file or one listing. It may be called a second time, and must then discard its first result. */
 typedef int moment_read_fn(void *ctx);
 /* Returns the result of `read` for the moment, or -EAGAIN if the file has changed and the history lacks its old state. */
-int moment_read(struct cluster *c, const struct moment *m, moment_read_fn *read, void *ctx);
+[[nodiscard]] int moment_read(struct cluster *c, const struct moment *m, moment_read_fn *read,
+                              void *ctx);
 
 #endif

@@ -18,8 +18,8 @@ void cluster_surveys_end(struct cluster *c);
 /* Check that an action on node `id` is safe. Asks all nodes for their status, and passes the replies to the callback
  * `refusal`. Returns the callback's result: 0 if the action is safe, or an error. An election or a reconnect may clear
  * RFS_ENOQUORUM and -EAGAIN, so after these errors the check is retried for up to `patience_ms`. */
-int cluster_check_refusal(struct cluster *c, refusal_fn *refusal, raft_id id, uint64_t patience_ms,
-                          struct rfs_err *err);
+[[nodiscard]] int cluster_check_refusal(struct cluster *c, refusal_fn *refusal, raft_id id,
+                                        uint64_t patience_ms, struct rfs_err *err);
 
 /* Fill `nodes` with pointers to the nodes of `s`, sorted by id, and return their number. Entries that are marked
  * `hidden`, such as duplicates, are left out. */
@@ -44,6 +44,7 @@ void survey_put_nodes(struct buf *out, const struct survey *s, const raft_id *id
 
 /* Find the member that `text` names by its id, host name or address. Errors: RFS_ENOQUORUM if no node responded;
  * -ENOENT if no member has this id; RFS_ECONFIG if no member has this name, or several have it. */
-int survey_find_node(const struct survey *s, const char *text, raft_id *id, struct rfs_err *err);
+[[nodiscard]] int survey_find_node(const struct survey *s, const char *text, raft_id *id,
+                                   struct rfs_err *err);
 
 #endif

@@ -35,7 +35,7 @@ void old_hosts_free(struct old_hosts *o);
 
 /* Check that this release can talk to the cluster's nodes, or to the mounts that are running. Hosts that do not respond
  * pass. Error: RFS_EVERSION, with a message that names the hosts. */
-int old_hosts_check_nodes(const struct survey *s, struct rfs_err *err);
-int old_hosts_check_mounts(const struct mount_list *mounts, struct rfs_err *err);
+[[nodiscard]] int old_hosts_check_nodes(const struct survey *s, struct rfs_err *err);
+[[nodiscard]] int old_hosts_check_mounts(const struct mount_list *mounts, struct rfs_err *err);
 
 #endif

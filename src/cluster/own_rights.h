@@ -17,21 +17,22 @@ struct own_rights {
 
 /* Fetch the current access rules. If the cluster's protocol version has no access rules, everyone may write everywhere.
  * Errors: those of cluster_wait(), and RFS_EPROTO. After an error, `r` is all zero. */
-int own_rights_get(struct cluster *c, struct own_rights *r);
+[[nodiscard]] int own_rights_get(struct cluster *c, struct own_rights *r);
 /* Like own_rights_get(), but from the result of an FS_OP_ACCESS_GET that the caller has sent. */
-int own_rights_decode(const struct cluster *c, const struct fs_result *result,
-                      struct own_rights *r);
+[[nodiscard]] int own_rights_decode(const struct cluster *c, const struct fs_result *result,
+                                    struct own_rights *r);
 void own_rights_free(struct own_rights *r);
 
 /* ---- for commands that read all keys with a prefix; "app/" means a directory, and `what` begins the messages ---- */
 
 /* Refuse `prefix` if the certificate may read none of the keys that begin with it. Error: -EACCES. */
-int own_rights_check_prefix(const struct cluster *c, const struct own_rights *r, const char *prefix,
-                            const char *what, struct failure *f);
+[[nodiscard]] int own_rights_check_prefix(const struct cluster *c, const struct own_rights *r,
+                                          const char *prefix, const char *what, struct failure *f);
 /* Combines own_rights_get() and own_rights_check_prefix(). `r` stays all zero if rules do not limit the certificate.
  * The caller frees `r`, even after an error.  */
-int own_rights_get_for_prefix(struct cluster *c, struct own_rights *r, const char *prefix,
-                              const char *what, struct failure *f);
+[[nodiscard]] int own_rights_get_for_prefix(struct cluster *c, struct own_rights *r,
+                                            const char *prefix, const char *what,
+                                            struct failure *f);
 /* Warn of each directory whose path begins with `prefix` and that the certificate may not read. Returns
  * their number. */
 size_t own_rights_report_gaps(const struct cluster *c, const struct own_rights *r,

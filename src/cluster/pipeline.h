@@ -26,10 +26,11 @@ struct pipeline {
 
 /* Send `op` without waiting for its reply. A later pipeline_send() or pipeline_drain() passes the reply to `take`.
  * Replies are passed in the order in which their operations were sent. Returns p->rc. */
-int pipeline_send(struct pipeline *p, const struct fs_op *op, pipeline_take_fn *take, void *ctx);
+[[nodiscard]] int pipeline_send(struct pipeline *p, const struct fs_op *op, pipeline_take_fn *take,
+                                void *ctx);
 /* pipeline_drain() waits for all outstanding replies, and returns p->rc. pipeline_cancel() discards the outstanding
  * replies instead. Call one of the two when you have finished with a pipeline. */
-int pipeline_drain(struct pipeline *p);
+[[nodiscard]] int pipeline_drain(struct pipeline *p);
 void pipeline_cancel(struct pipeline *p);
 
 #endif

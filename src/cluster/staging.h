@@ -14,7 +14,7 @@
 /* Upload put.data, which may have any length, into a new unnamed file. The caller needs write access to the path that
  * `put` names. *ino receives the new file's inode number as soon as the file exists, even if a later part of the upload
  * fails. Errors: those of cluster_wait(). */
-int cluster_stage(struct cluster *c, struct file_step put, uint64_t *ino);
+[[nodiscard]] int cluster_stage(struct cluster *c, struct file_step put, uint64_t *ino);
 /* Free the unnamed file `ino` that cluster_stage() created, unless `ino` is 0. The nodes free such a file anyway when
  * raftctl's session ends. So this function only acts with cluster.keeps_session. */
 void cluster_unstage(struct cluster *c, uint64_t ino);
@@ -25,8 +25,8 @@ void cluster_unstage(struct cluster *c, uint64_t ino);
  *
  * An unlink of the temporary name is sent together with `create` and `rename`. So the temporary name is not left
  * behind, even if raftctl is killed. */
-int cluster_create_and_rename(struct cluster *c, struct fs_op create, struct fs_op rename,
-                              struct fs_result *result);
+[[nodiscard]] int cluster_create_and_rename(struct cluster *c, struct fs_op create,
+                                            struct fs_op rename, struct fs_result *result);
 /* `op` is a MKNOD or LINK operation. Returns a copy of `op`, changed so that it creates `name` in the directory
  * `dir`. */
 struct fs_op staging_with_name(struct fs_op op, uint64_t dir, struct fs_str name);

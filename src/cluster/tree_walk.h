@@ -27,7 +27,7 @@ struct tree_walk {
 struct tree_level *tree_walk_enter(struct tree_walk *w, uint64_t ino, void *data);
 /* Like tree_walk_enter(), but also lists the directory's files from the cluster. A directory that was removed meanwhile
  * is treated as empty. Errors: those of cluster_wait(). */
-int tree_walk_list(struct tree_walk *w, struct cluster *c, uint64_t ino, void *data);
+[[nodiscard]] int tree_walk_list(struct tree_walk *w, struct cluster *c, uint64_t ino, void *data);
 /* Go to the next file of the directory that was entered last. The result is valid until that directory is left. Returns
  * NULL at its end: w->path then names the directory again, and the caller must call tree_walk_leave(). */
 const struct dir_entry *tree_walk_next(struct tree_walk *w);
@@ -39,6 +39,7 @@ void *tree_walk_leave(struct tree_walk *w);
 
 /* Add all files below the directory with inode `top` and path `key` to `all`, each directory before its files. Each
  * entry is named by its full path. Errors: those of cluster_wait(). */
-int tree_walk_collect(struct cluster *c, const char *key, uint64_t top, struct dir_list *all);
+[[nodiscard]] int tree_walk_collect(struct cluster *c, const char *key, uint64_t top,
+                                    struct dir_list *all);
 
 #endif

@@ -20,7 +20,7 @@ struct address_options {
  * - The node was listening on the advertised host, which is not an address of this machine.
  *
  * Blocks while it looks up a name. Error: RFS_ECONFIG. */
-int address_options_apply(struct address_options given, struct config_node *node,
-                          struct rfs_err *err);
+[[nodiscard]] int address_options_apply(struct address_options given, struct config_node *node,
+                                        struct rfs_err *err);
 
 #endif

@@ -74,14 +74,15 @@ struct config {
  *
  * Errors: RFS_ECONFIG: the file named by `given` or $RAFTFS_CLUSTER does not exist. -ENOENT: there
  * is no cluster file; the message lists the places. */
-int config_find(const char *given, char path[CONFIG_PATH_MAX], struct rfs_err *err);
+[[nodiscard]] int config_find(const char *given, char path[CONFIG_PATH_MAX], struct rfs_err *err);
 
 /* Make a path absolute, without resolving symbolic links. Errors: -ENAMETOOLONG, -errno. */
-int config_absolute(const char *file, char path[CONFIG_PATH_MAX], struct rfs_err *err);
+[[nodiscard]] int config_absolute(const char *file, char path[CONFIG_PATH_MAX],
+                                  struct rfs_err *err);
 
 /* Read and check the cluster file `path`. On error, `cfg` is not changed. Errors: RFS_ECONFIG,
  * -errno. */
-int config_load(struct config *cfg, const char *path, struct rfs_err *err);
+[[nodiscard]] int config_load(struct config *cfg, const char *path, struct rfs_err *err);
 
 /* Make the configuration of the single node that runs inside raftfs: cluster "local", node 1 at
  * 127.0.0.1:port, data in `dir`. `port` 0: any free port. */
@@ -90,7 +91,7 @@ void config_single(struct config *cfg, const char *dir, uint16_t port);
 /* Get the data directory of the single node that runs inside raftfs: $XDG_DATA_HOME/raftfs if that
  * is set, else /var/lib/raftfs for root, else ~/.local/share/raftfs. Errors: -ENOENT (no home
  * directory), -ENAMETOOLONG. */
-int config_embedded_dir(char path[CONFIG_PATH_MAX], struct rfs_err *err);
+[[nodiscard]] int config_embedded_dir(char path[CONFIG_PATH_MAX], struct rfs_err *err);
 
 /* ---- tls.c ---- */
 
@@ -105,8 +106,8 @@ struct config_tls_given {
  *
  * Errors: RFS_ECONFIG: a certificate without a key, a key without a certificate, or a certificate
  * without an authority. */
-int config_tls_override(struct config *cfg, const struct config_tls_given *given,
-                        struct rfs_err *err);
+[[nodiscard]] int config_tls_override(struct config *cfg, const struct config_tls_given *given,
+                                      struct rfs_err *err);
 
 /* Whether any node of the file has another address than loopback. */
 bool config_spans_network(const struct config *cfg);
@@ -116,11 +117,11 @@ bool config_tls_default_dir(const struct config *cfg, char dir[CONFIG_PATH_MAX])
 void config_tls_load_default(struct config *cfg);
 /* Refuse to let `node` serve files on a network without TLS, unless the cluster file asks for that. Error:
  * RFS_ECONFIG. */
-int config_tls_check_node(const struct config *cfg, const struct config_node *node,
-                          struct rfs_err *err);
+[[nodiscard]] int config_tls_check_node(const struct config *cfg, const struct config_node *node,
+                                        struct rfs_err *err);
 
 /* For config_load(): set the TLS files and add the nodes that follow from cfg->tls.managed. */
-int config_tls_load_managed(struct config *cfg, struct rfs_err *err);
+[[nodiscard]] int config_tls_load_managed(struct config *cfg, struct rfs_err *err);
 
 /* Get the paths of the TLS files of node `id`, or of a client if `id` is 0. Returns false if a path
  * is too long. */
@@ -128,9 +129,10 @@ bool config_tls_files(const struct config *cfg, raft_id id, struct tls_files *fi
 
 /* Load the TLS settings of node `id`, or of a client. If TLS is not used, *out is NULL and the
  * result is 0. Errors: RFS_ECONFIG. The caller frees *out with tls_context_free(). */
-int config_tls_node(const struct config *cfg, raft_id id, struct tls_context **out,
-                    struct rfs_err *err);
-int config_tls_client(const struct config *cfg, struct tls_context **out, struct rfs_err *err);
+[[nodiscard]] int config_tls_node(const struct config *cfg, raft_id id, struct tls_context **out,
+                                  struct rfs_err *err);
+[[nodiscard]] int config_tls_client(const struct config *cfg, struct tls_context **out,
+                                    struct rfs_err *err);
 
 /* Copy the nodes and then the contacts to `out`, but at most `max`. Returns their number. */
 size_t config_get_all_nodes(const struct config *cfg, struct config_node *out, size_t max);

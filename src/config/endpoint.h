@@ -60,12 +60,14 @@ const char *config_local_host(const char *listen_host);
 
 /* Parse what a user has typed: "host:port", or a host alone, which leaves *port unchanged. An IPv6
  * address without a port needs no brackets. `any`: also accept 0.0.0.0 and ::. Error: -EINVAL. */
-int config_parse_address(const char *text, bool any, char host[CONFIG_HOST_MAX + 1],
-                         uint16_t *port);
+[[nodiscard]] int config_parse_address(const char *text, bool any, char host[CONFIG_HOST_MAX + 1],
+                                       uint16_t *port);
 /* Parse "host:port" or "[IPv6 address]:port". Error: -EINVAL. */
-int config_parse_endpoint(const char *text, char host[CONFIG_HOST_MAX + 1], uint16_t *port);
+[[nodiscard]] int config_parse_endpoint(const char *text, char host[CONFIG_HOST_MAX + 1],
+                                        uint16_t *port);
 /* Parse an address to listen on. The host may also be 0.0.0.0 or ::. */
-int config_parse_listen(const char *text, char host[CONFIG_HOST_MAX + 1], uint16_t *port);
+[[nodiscard]] int config_parse_listen(const char *text, char host[CONFIG_HOST_MAX + 1],
+                                      uint16_t *port);
 /* Write "host:port", with brackets around an IPv6 address. */
 void config_format_endpoint(const char *host, uint16_t port, char *out, size_t out_size);
 

@@ -16,7 +16,7 @@ void backup_report_read_for_status(const char *dir, struct wire_backup_report *r
  * A backup passes `running` at its start, and other callers pass NULL. *running gets a descriptor that locks the file,
  * or -1. Readers ignore r->error while the file is locked. So the backup can write the error "killed" in advance, and
  * readers see that error only if the process dies. */
-int backup_report_write(const char *dir, const struct wire_backup_report *r, int *running,
-                        struct rfs_err *err);
+[[nodiscard]] int backup_report_write(const char *dir, const struct wire_backup_report *r,
+                                      int *running, struct rfs_err *err);
 
 #endif

@@ -31,6 +31,6 @@ struct datadir_finding {
 
 /* Verify the log and the store in `dir`, and describe them in *f. Errors: RFS_ECORRUPT; RFS_EVERSION; -EBUSY: a node
  * uses the directory; -errno. */
-int datadir_check(const char *dir, struct datadir_finding *f, struct rfs_err *err);
+[[nodiscard]] int datadir_check(const char *dir, struct datadir_finding *f, struct rfs_err *err);
 
 #endif

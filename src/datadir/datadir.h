@@ -49,8 +49,8 @@ struct datadir {
 void datadir_init(struct datadir *d, const char *given, const char *parent, raft_id id, bool join);
 /* Create the directory if it is missing, and lock it. Migrate it if the first release wrote it. Errors: -EBUSY: another
  * process uses the directory; those of migration_run(). */
-int datadir_open(struct datadir *d, struct rfs_err *err);
+[[nodiscard]] int datadir_open(struct datadir *d, struct rfs_err *err);
 /* Release the lock. Call this after datadir_init(), whether or not datadir_open() succeeded. */
-int datadir_close(struct datadir *d);
+[[nodiscard]] int datadir_close(struct datadir *d);
 
 #endif

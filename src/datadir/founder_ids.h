@@ -20,12 +20,13 @@ struct founder_ids {
 
 /* Read the ids of the first members from the data directory `dir`. After an error, `out` has the ids that were read
  * before it. Errors: -ENOENT: the directory has no such file; RFS_ECORRUPT; -errno. */
-int founder_ids_read(const char *dir, struct founder_ids *out, struct rfs_err *err);
+[[nodiscard]] int founder_ids_read(const char *dir, struct founder_ids *out, struct rfs_err *err);
 /* Store the ids of all nodes of `cfg`, atomically. Error: -errno. */
-int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err *err);
+[[nodiscard]] int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err *err);
 /* For `raftd --bootstrap`: create `dir`, and store the ids there. If root runs this, the owner of the nearest existing
  * directory gets the new files. Errors: RFS_EIDENTITY: a node has run in `dir`; -errno. */
-int founder_ids_prepare(const char *dir, const struct config *cfg, struct rfs_err *err);
+[[nodiscard]] int founder_ids_prepare(const char *dir, const struct config *cfg,
+                                      struct rfs_err *err);
 
 /* Make the founders the voters of the empty `conf`. If `cfg` does not name a founder, its address
  * stays empty. Returns 0, or the id of a founder whose address is too long. */

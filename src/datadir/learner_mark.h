@@ -9,6 +9,6 @@
 bool learner_mark_exists(const char *dir);
 /* Create the marker file for the data directory `dir` if `stays_learner` is true, and otherwise remove the file. The
  * change is synced to disk. `dir` need not exist. Returns 0 or -errno. */
-int learner_mark_set(const char *dir, bool stays_learner, struct rfs_err *err);
+[[nodiscard]] int learner_mark_set(const char *dir, bool stays_learner, struct rfs_err *err);
 
 #endif

@@ -13,7 +13,7 @@ struct left_out {
 	size_t n;
 };
 
-int left_out_write(const char *dir, const struct left_out *list, struct rfs_err *err);
+[[nodiscard]] int left_out_write(const char *dir, const struct left_out *list, struct rfs_err *err);
 /* The list is empty if the file cannot be read. Damaged lines are skipped. */
 void left_out_read(const char *dir, struct left_out *list);
 

@@ -13,15 +13,15 @@
 #include "../model/repair_failure.h"
 
 /* Take the lock for a node, and create the lock file if it is missing. Blocks for up to half a second. */
-int datadir_lock_for_node(const char *dir, int *fd, struct rfs_err *err);
+[[nodiscard]] int datadir_lock_for_node(const char *dir, int *fd, struct rfs_err *err);
 /* Take the lock for a tool that changes the directory. Fails if no node has ever used the directory. */
-int datadir_lock_for_change(const char *dir, int *fd, struct rfs_err *err);
+[[nodiscard]] int datadir_lock_for_change(const char *dir, int *fd, struct rfs_err *err);
 /* Take a shared lock for a tool that only reads. If no node has ever used the directory, returns 0, and
  * *fd is -1. */
-int datadir_lock_for_reading(const char *dir, int *fd, struct rfs_err *err);
+[[nodiscard]] int datadir_lock_for_reading(const char *dir, int *fd, struct rfs_err *err);
 
 /* Check that no process uses the directory, which need not exist. Error: -EBUSY. */
-int datadir_check_unused(const char *dir, struct rfs_err *err);
+[[nodiscard]] int datadir_check_unused(const char *dir, struct rfs_err *err);
 
 /* Record in the lock file the error that makes the node exit. Pass NULL once the node has started, to erase an earlier
  * error. `fd` is from datadir_lock_for_node(). Ignores write errors. */
@@ -36,6 +36,6 @@ struct datadir_lock_state {
 
 /* Read the lock file, and test whether a node holds the lock. Returns 0 or -errno. The test takes the lock for a
  * moment. That does not disturb a node that is starting, because the node waits for the lock. */
-int datadir_probe_lock(const char *dir, struct datadir_lock_state *state);
+[[nodiscard]] int datadir_probe_lock(const char *dir, struct datadir_lock_state *state);
 
 #endif

@@ -9,7 +9,7 @@
  * migration. The caller holds the directory's lock. After an error or a crash, the old data or the
  * new data is complete. Blocks.
  * Errors: RFS_ECORRUPT, RFS_EVERSION, -ENOSPC, -errno. */
-int migration_run(const char *dir, struct rfs_err *err);
+[[nodiscard]] int migration_run(const char *dir, struct rfs_err *err);
 
 /* Where a tool finds the log and the store of a data directory, without migrating it. */
 struct migration_view {
@@ -20,7 +20,8 @@ struct migration_view {
 };
 /* Find the log and the store of the data directory `dir`, and change nothing there. The caller must call
  * migration_view_close(), also after an error. */
-int migration_view_open(struct migration_view *v, const char *dir, struct rfs_err *err);
+[[nodiscard]] int migration_view_open(struct migration_view *v, const char *dir,
+                                      struct rfs_err *err);
 void migration_view_close(struct migration_view *v);
 
 #endif

@@ -18,13 +18,13 @@ struct new_epoch {
 /* Give the store the new epoch's first log index and members, and write the store to disk. Then replace the log with
  * one that begins at that index. After an error or a crash, the store is either unchanged or in the new epoch. If only
  * the log is still old, raftd replaces it at the next start. */
-int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
-                    struct rfs_err *err);
+[[nodiscard]] int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
+                                  struct rfs_err *err);
 
 /* Call `work`. If raftctl runs as root, first switch to the user who owns the nearest existing directory above the
  * absolute `path`. raftd usually runs as a dedicated user, and could not use new files that belong to root. Returns the
  * result of `work`, or a negative errno. */
-int new_epoch_as_owner(const char *path, int (*work)(void *ctx, struct rfs_err *err), void *ctx,
-                       struct rfs_err *err);
+[[nodiscard]] int new_epoch_as_owner(const char *path, int (*work)(void *ctx, struct rfs_err *err),
+                                     void *ctx, struct rfs_err *err);
 
 #endif

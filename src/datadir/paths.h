@@ -51,10 +51,10 @@ bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id);
 
 /* Rename the directory of a stopped node to DIR.damaged-TIME, and write that path to `kept`. The node then starts
  * without data. Errors: -ENOENT: there is no directory; -errno. */
-int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
+[[nodiscard]] int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
 
 /* Check that `dir` is not the directory of a witness. Error: RFS_ECONFIG. */
-int datadir_check_has_data(const char *dir, struct rfs_err *err);
+[[nodiscard]] int datadir_check_has_data(const char *dir, struct rfs_err *err);
 /* Whether the node of `dir` has recorded that its data conflicts with that of the other nodes
  * (replica/agreement/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);

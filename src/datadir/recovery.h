@@ -18,6 +18,7 @@ struct recovery {
 /* Rewrite the store of a stopped node for `raftctl recover` or `takeover`. The node begins a new epoch (new_epoch.h).
  * The epoch's term and first log index are high enough to win against every other side of a split that the node knows
  * of. After an error or a crash, the store is either unchanged, or is in the new epoch and records the split. */
-int recovery_write(struct store *s, struct wal *wal, const struct recovery *r, struct rfs_err *err);
+[[nodiscard]] int recovery_write(struct store *s, struct wal *wal, const struct recovery *r,
+                                 struct rfs_err *err);
 
 #endif

@@ -18,8 +18,8 @@
  * it is complete. If root calls this, the files belong to the owner of the parent directory. Shows
  * its progress if standard error is a terminal.
  * Errors: RFS_ECONFIG: no such node; -EEXIST; those of backup_import(); -errno. */
-int datadir_restore(const char *dir, FILE *file, const char *backup, const struct config *cfg,
-                    raft_id id, struct backup_info *info, struct roster *former,
-                    struct rfs_err *err);
+[[nodiscard]] int datadir_restore(const char *dir, FILE *file, const char *backup,
+                                  const struct config *cfg, raft_id id, struct backup_info *info,
+                                  struct roster *former, struct rfs_err *err);
 
 #endif

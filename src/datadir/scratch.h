@@ -16,7 +16,7 @@ struct scratch {
 
 /* Create the directory in $TMPDIR. If that variable is not set, create it in /tmp, or with `is_secret` in memory
  * (/dev/shm). */
-int scratch_create(struct scratch *s, bool is_secret, struct rfs_err *err);
+[[nodiscard]] int scratch_create(struct scratch *s, bool is_secret, struct rfs_err *err);
 /* Remove the directory, and wait until it is gone. Does nothing if `s` is all zero. */
 void scratch_remove(struct scratch *s);
 

@@ -14,11 +14,13 @@
 #include "fence_facts.h"
 #include "paths.h"
 
-int split_files_write_recovery(const char *dir, const struct wire_recovery *r, struct rfs_err *err);
+[[nodiscard]] int split_files_write_recovery(const char *dir, const struct wire_recovery *r,
+                                             struct rfs_err *err);
 struct wire_recovery
 split_files_read_recovery(const char *dir); /* returns zeros if the file is missing or damaged */
 
-int split_files_ask_to_yield(const char *dir, const char *address, struct rfs_err *err);
+[[nodiscard]] int split_files_ask_to_yield(const char *dir, const char *address,
+                                           struct rfs_err *err);
 void split_files_cancel_yield(const char *dir);
 void split_files_read_yield(const char *dir, char address[WIRE_TEXT_MAX]);
 

@@ -26,6 +26,6 @@ struct stopped_backup {
 
 /* Make the backup, and pass its chunks to b->on_chunk(). Errors: -EBUSY: a node uses the directory; RFS_ECORRUPT;
  * RFS_EVERSION; -errno; those of b->on_chunk(). */
-int stopped_backup_run(struct stopped_backup *b, struct rfs_err *err);
+[[nodiscard]] int stopped_backup_run(struct stopped_backup *b, struct rfs_err *err);
 
 #endif

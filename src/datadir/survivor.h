@@ -11,7 +11,7 @@ struct survivor;
  * neither role. */
 bool survivor_keep(struct survivor *s, raft_id id);
 /* Find the addresses of the remaining voters. Error: RFS_ECONFIG: an address is unknown. */
-int survivor_find_addresses(struct survivor *s, struct rfs_err *err);
+[[nodiscard]] int survivor_find_addresses(struct survivor *s, struct rfs_err *err);
 
 /* Get the addresses of the other members, as they are before the recovery. Learners have `is_contact` set. Returns the
  * number of members in `nodes`. */

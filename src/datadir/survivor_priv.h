@@ -37,12 +37,13 @@ struct survivor {
 };
 
 /* Find the current members, and plan a recovery that keeps only this node. Errors: RFS_ECORRUPT; those of the shell. */
-int survivor_read(struct survivor *s, struct rfs_err *err);
+[[nodiscard]] int survivor_read(struct survivor *s, struct rfs_err *err);
 /* Plan a takeover instead, with `members` as the new Raft configuration. */
 void survivor_plan_takeover(struct survivor *s, const struct raft_conf *members,
                             raft_term term_step);
 /* Begin the new epoch. The shell may have reopened the store and the log since survivor_read(). After a success, it
  * closes them, and deletes DATADIR_LINEAGE. */
-int survivor_rewrite(struct survivor *s, uint64_t date_ns, uint64_t random, struct rfs_err *err);
+[[nodiscard]] int survivor_rewrite(struct survivor *s, uint64_t date_ns, uint64_t random,
+                                   struct rfs_err *err);
 
 #endif

@@ -139,11 +139,11 @@ static inline struct deploy_file *deploy_file(const struct tree_name *wanted)
 
 /* Begin to deploy x->path to the directory `key`. Call deploy_end() even after a failure; it also ends and frees
  * `x`. */
-int deploy_begin(struct deploy *d, struct copying *x, const char *key);
-int deploy_prepare(struct deploy *d); /* sets d->changes, and changes nothing */
+[[nodiscard]] int deploy_begin(struct deploy *d, struct copying *x, const char *key);
+[[nodiscard]] int deploy_prepare(struct deploy *d); /* sets d->changes, and changes nothing */
 /* Returns 1 if the history has everything that is needed to undo the deployment, which `own` has sent, otherwise 0.
  * Errors: those of cluster_wait(). */
-int deploy_can_be_undone(const struct deploy *d, struct change_source own);
+[[nodiscard]] int deploy_can_be_undone(const struct deploy *d, struct change_source own);
 void deploy_end(struct deploy *d);
 
 /* ---- names.c ---- */
@@ -155,22 +155,24 @@ struct tree_name *deploy_child(struct deploy *d, struct tree_name *dir, struct f
 const struct fs_attr *deploy_old(const struct tree_name *wanted);
 /* Refuse a name whose path is too deep or too long. Also refuse it if the source or the target has too many names:
  * `number` is the count so far, and the limit is DEPLOY_NAMES_MAX. */
-int deploy_check_name(struct deploy *d, const struct tree_name *name, uint64_t number);
-int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what);
+[[nodiscard]] int deploy_check_name(struct deploy *d, const struct tree_name *name,
+                                    uint64_t number);
+[[nodiscard]] int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what);
 /* Fail because an operation on `name` has failed with `code`. */
-int deploy_failed(struct deploy *d, const struct tree_name *name, int code);
+[[nodiscard]] int deploy_failed(struct deploy *d, const struct tree_name *name, int code);
 
 /* Read `n` bytes at offset `at` of the contents of `name` into d->piece. On failure, warns of the cause and returns
  * -ECANCELED. */
-int deploy_read_piece(struct deploy *d, const struct tree_name *name, uint64_t at, size_t n);
+[[nodiscard]] int deploy_read_piece(struct deploy *d, const struct tree_name *name, uint64_t at,
+                                    size_t n);
 
 /* ---- patterns.c ---- */
 
 /* Exclude the names that match `given`. `place` says in messages where the user has written it. */
-int deploy_add_pattern(struct deploy *d, const char *given, const char *place);
+[[nodiscard]] int deploy_add_pattern(struct deploy *d, const char *given, const char *place);
 /* Whether `text` is a valid path, and uses no syntax that only other programs support, such as **. */
 bool deploy_is_pattern(const char *text);
-int deploy_check_patterns_fit(const struct deploy *d);
+[[nodiscard]] int deploy_check_patterns_fit(const struct deploy *d);
 /* Returns a pattern of d->excluded as the user typed it, with its leading "./" if it had one. */
 const char *deploy_as_typed(const struct deploy *d, const char *pattern);
 /* Whether the --exclude pattern matches `path`, which is relative to the deployed directory. */
@@ -179,32 +181,33 @@ bool deploy_matches(const char *pattern, struct fs_str path, bool is_dir);
 bool deploy_is_excluded(struct deploy *d, struct fs_str key, bool is_dir);
 /* Warn about --exclude patterns that matched nothing. Refuse a pattern that seems meant to protect a file that the
  * deployment would remove. Call this after deploy_plan(). */
-int deploy_check_patterns(struct deploy *d);
+[[nodiscard]] int deploy_check_patterns(struct deploy *d);
 
 /* ---- readings.c ---- */
 
 /* Replace each pattern that matches nothing by its other interpretations that do match. This may read the source `fd`,
  * and rewinds it afterwards. */
-int deploy_choose_readings(struct deploy *d, int fd);
+[[nodiscard]] int deploy_choose_readings(struct deploy *d, int fd);
 void deploy_free_readings(struct deploy *d);
 
 /* ---- target.c, source.c, plan.c and send.c ---- */
 
 /* Add the deployed directory and those above it to both trees, and set d->top. */
-int deploy_find_top(struct deploy *d);
-int deploy_read_target(struct deploy *d);
+[[nodiscard]] int deploy_find_top(struct deploy *d);
+[[nodiscard]] int deploy_read_target(struct deploy *d);
 /* Prefetch the listings of the subdirectories of the key `dir`, like cluster_list_next_ahead(), but skip excluded
  * directories. */
 void deploy_list_next_ahead(struct deploy *d, const char *dir, struct dir_list *list, size_t i);
-int deploy_read_source(struct deploy *d, int fd);
+[[nodiscard]] int deploy_read_source(struct deploy *d, int fd);
 /* Whether `test` is true for `e` or for a directory above it. The parents must be tested too, because a tar file also
  * lists the files in an excluded directory. */
 bool deploy_any_level(struct deploy *d, struct archive_entry *e,
                       bool (*test)(struct deploy *d, struct fs_str key, bool is_dir));
-int deploy_plan(struct deploy *d);
-int deploy_send(struct deploy *d);
+[[nodiscard]] int deploy_plan(struct deploy *d);
+[[nodiscard]] int deploy_send(struct deploy *d);
 /* Give the inode `ino` the extended attributes of a wanted name. Errors: those of cluster_wait(). */
-int deploy_send_xattrs(const struct deploy *d, const struct tree_name *name, uint64_t ino);
+[[nodiscard]] int deploy_send_xattrs(const struct deploy *d, const struct tree_name *name,
+                                     uint64_t ino);
 
 /* ---- way_back.c ---- */
 
@@ -212,24 +215,24 @@ int deploy_send_xattrs(const struct deploy *d, const struct tree_name *name, uin
  * possible. */
 const char *deploy_find_obstacle(const struct deploy *d);
 /* Save the files that deploy_send() will replace or remove, for a rollback. Call this before deploy_send(). */
-int deploy_keep_old(struct deploy *d);
+[[nodiscard]] int deploy_keep_old(struct deploy *d);
 /* Errors: RFS_EPRECONDITION if the directory has changed since the deployment, and those of cluster_wait(). */
-int deploy_check_unchanged(struct deploy *d);
+[[nodiscard]] int deploy_check_unchanged(struct deploy *d);
 /* Roll back, with a second attempt if the cluster does not respond. Errors: those of deploy_check_unchanged(). An
  * attempt that fails later sets d->x->failure, and gives RFS_EUNKNOWN or -ECANCELED. `on_attempt` is called after each
  * attempt, and can report that failure. */
-int deploy_go_back(struct deploy *d, void (*on_attempt)(void *ctx), void *ctx);
+[[nodiscard]] int deploy_go_back(struct deploy *d, void (*on_attempt)(void *ctx), void *ctx);
 
 /* ---- rollouts.c ---- */
 
 #define DEPLOY_WAS_CHANGED "another client changed the directory in the meantime"
 
 /* Before deploy_send(): reduce d->rollouts.all to the directories to follow, and record their present versions. */
-int deploy_follow_rollouts(struct deploy *d);
+[[nodiscard]] int deploy_follow_rollouts(struct deploy *d);
 /* Call this after deploy_send(), and whenever a synced directory gets a new version. A change to other files than the
  * deployed ones is no error, because the resulting version still contains them. Errors: those of
  * deploy_check_unchanged(), and -EAGAIN if d->rollouts.all must be read again. */
-int deploy_check_rollouts(struct deploy *d);
+[[nodiscard]] int deploy_check_rollouts(struct deploy *d);
 bool deploy_has_bad_version(
         const struct sync_summaries *all); /* rejected, or failed on half of the hosts */
 /* Returns why a rejected deployment must not be rolled back, or NULL. */

@@ -43,7 +43,8 @@ static inline uint64_t spooled_len(const struct spooled *c)
 void spool_append(struct spool *sp, struct spooled *c, const void *p, size_t n);
 /* Append `n` bytes of `c`, starting at offset `at`, to `out`. Returns 0, or -errno if the temporary file cannot be
  * read. */
-int spool_read(struct spool *sp, const struct spooled *c, uint64_t at, size_t n, struct buf *out);
+[[nodiscard]] int spool_read(struct spool *sp, const struct spooled *c, uint64_t at, size_t n,
+                             struct buf *out);
 void spool_clear(struct spool *sp, struct spooled *c); /* frees the contents; `c` becomes empty */
 
 #endif

@@ -24,7 +24,7 @@
 /* Examine the host and the cluster that `target` names, and add the findings to `r`, which must be empty. Each stage of
  * the examination waits for about target->timeout_ms at most, or for 5 s if that is 0. Doctor opens a connection of its
  * own, whose warnings go to `dialog`. Error: -EINTR after Ctrl-C. */
-int doctor_examine(const struct connection_target *target, const struct dialog *dialog,
-                   struct report *r);
+[[nodiscard]] int doctor_examine(const struct connection_target *target,
+                                 const struct dialog *dialog, struct report *r);
 
 #endif

@@ -129,8 +129,8 @@ struct engine_vtable {
 
 /* Read a record. 1: it exists; *value is borrowed until the next call of any function of this
  * engine. 0: there is no such key. */
-int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
-               struct rfs_err *err);
+[[nodiscard]] int engine_get(struct store_engine *e, struct engine_bytes key,
+                             struct engine_bytes *value, struct rfs_err *err);
 /* Read up to `most` records from the key `from` up to `end` into the cache. That is several times
  * faster than a get of each. An error is left to these gets. Not for a reader. */
 void engine_read_ahead(struct store_engine *e, struct engine_bytes from, struct engine_bytes end,
@@ -139,12 +139,13 @@ void engine_read_ahead(struct store_engine *e, struct engine_bytes from, struct 
 void engine_put(struct store_engine *e, struct engine_bytes key, struct engine_bytes value);
 void engine_del(struct store_engine *e, struct engine_bytes key);
 /* Read a record as it was before change number `change` of the open batch. Results: engine_get(). */
-int engine_get_before(struct store_engine *e, size_t change, struct engine_bytes *value,
-                      struct rfs_err *err);
+[[nodiscard]] int engine_get_before(struct store_engine *e, size_t change,
+                                    struct engine_bytes *value, struct rfs_err *err);
 void engine_commit(struct store_engine *e);
 /* Undo the uncommitted changes since e->n_batch was `n_batch`; 0: all. */
 void engine_rollback(struct store_engine *e, size_t n_batch);
-int engine_is_empty(struct store_engine *e, struct rfs_err *err); /* 1: no records; 0 */
+/* 1: no records; 0. */
+[[nodiscard]] int engine_is_empty(struct store_engine *e, struct rfs_err *err);
 void engine_close(struct store_engine *e); /* drop uncommitted changes, flush the rest, free `e` */
 
 /* ---- memory ---- */
@@ -172,7 +173,7 @@ const struct engine_record *engine_layers_seek(const struct engine_layers *layer
                                                uint32_t hints[ENGINE_HINTS]);
 
 /* Freeze, write and release in one call, which blocks. */
-int engine_flush(struct store_engine *e, struct rfs_err *err);
+[[nodiscard]] int engine_flush(struct store_engine *e, struct rfs_err *err);
 
 /* A reader is a view: an engine that shows the records as they are now, however `e` changes later.
  * Nothing is copied. Any one thread may use it for engine_get() and iterators. The owner of `e` opens
@@ -199,8 +200,8 @@ struct engine_iter {
 };
 void engine_iter_open(struct store_engine *e, struct engine_iter *it, struct engine_bytes prefix,
                       struct engine_bytes from);
-int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct engine_bytes *value,
-                     struct rfs_err *err);
+[[nodiscard]] int engine_iter_next(struct engine_iter *it, struct engine_bytes *key,
+                                   struct engine_bytes *value, struct rfs_err *err);
 void engine_iter_close(struct engine_iter *it);
 
 /* ---- for the databases ---- */
@@ -210,12 +211,12 @@ void engine_drop_memory(struct store_engine *e); /* forget what is not flushed, 
 
 /* Open the RocksDB database in `dir`. If there is none, create it, unless `read_only` is set.
  * Errors: RFS_ECORRUPT, -EBUSY (another process has the database open), -ENOSPC, -EACCES, -EIO. */
-int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
-                      struct rfs_err *err);
+[[nodiscard]] int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
+                                    struct rfs_err *err);
 /* Close the database of `e`, and open it again, perhaps at another path. The records in memory remain.
  * No other thread, snapshot or cursor may use `e`. After an error, repeat the call or close `e`. */
-int engine_rocks_reopen(struct store_engine *e, const char *dir, bool read_only,
-                        struct rfs_err *err);
+[[nodiscard]] int engine_rocks_reopen(struct store_engine *e, const char *dir, bool read_only,
+                                      struct rfs_err *err);
 /* Open a database that is always empty, and has no snapshots. */
 struct store_engine *engine_empty_open(void);
 

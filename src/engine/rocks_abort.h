@@ -9,7 +9,7 @@
 /* Returns the path of the file that records an abort of the database in `dir`. The caller frees the path. */
 char *rocks_abort_new_mark(const char *dir);
 /* Returns RFS_ECORRUPT if the marker file `mark` exists, which means that RocksDB aborted while using this database. */
-int rocks_abort_check(const char *mark, struct rfs_err *err);
+[[nodiscard]] int rocks_abort_check(const char *mark, struct rfs_err *err);
 /* Install the process-wide SIGABRT handler that creates the marker file. */
 void rocks_abort_install(void);
 /* Call this before the thread enters RocksDB: an abort then creates the file `mark`. Call it with NULL after

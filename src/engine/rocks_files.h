@@ -7,6 +7,6 @@
 #include "../base/err.h"
 
 /* Returns RFS_ECORRUPT if a file of the open database in `dir` is missing. Any thread may call this. */
-int rocks_files_check(rocksdb_t *db, const char *dir, struct rfs_err *err);
+[[nodiscard]] int rocks_files_check(rocksdb_t *db, const char *dir, struct rfs_err *err);
 
 #endif

@@ -19,8 +19,8 @@ struct rocks_scrub {
 /* Erase all overwritten and deleted values from the files, except those still visible in open RocksDB snapshots. Then
  * store `mark`, the number of this scrub. After an error, call this again later. -EAGAIN means that a cursor still uses
  * an old file. */
-int rocks_scrub_run(struct rocks_scrub *sc, rocksdb_t *db, const char *dir, uint64_t mark,
-                    struct rfs_err *err);
+[[nodiscard]] int rocks_scrub_run(struct rocks_scrub *sc, rocksdb_t *db, const char *dir,
+                                  uint64_t mark, struct rfs_err *err);
 /* Read the number (mark) of the last completed scrub. Returns 0 if there was none, or if it cannot be read. */
 uint64_t rocks_scrub_read_mark(const char *dir);
 

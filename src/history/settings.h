@@ -15,8 +15,9 @@ struct history_limits {
 };
 
 /* Asks first if the limits would delete old versions. */
-int history_set_limits(struct cluster *cluster, const struct history_limits *limits,
-                       const struct dialog *dialog, struct fs_result *result, struct failure *f);
+[[nodiscard]] int history_set_limits(struct cluster *cluster, const struct history_limits *limits,
+                                     const struct dialog *dialog, struct fs_result *result,
+                                     struct failure *f);
 
 /* ---- modes.c ---- */
 
@@ -32,16 +33,17 @@ struct history_mode_change {
 	struct fs_attr attr;
 };
 
-int history_find_mode_dir(struct cluster *cluster, struct history_mode_change *c,
-                          struct failure *f);
+[[nodiscard]] int history_find_mode_dir(struct cluster *cluster, struct history_mode_change *c,
+                                        struct failure *f);
 /* The next two functions ask first if existing snapshots would lose contents, and may wait some seconds until
  * removed files are freed. PAST_OFF for the cluster deletes the whole history, and the caller must have asked for
  * that. */
-int history_set_dir_mode(struct cluster *cluster, const struct history_mode_change *c,
-                         const struct dialog *dialog, struct fs_result *result, struct failure *f);
-int history_set_cluster_mode(struct cluster *cluster, enum past_mode mode,
-                             const struct dialog *dialog, struct fs_result *result,
-                             struct failure *f);
+[[nodiscard]] int history_set_dir_mode(struct cluster *cluster, const struct history_mode_change *c,
+                                       const struct dialog *dialog, struct fs_result *result,
+                                       struct failure *f);
+[[nodiscard]] int history_set_cluster_mode(struct cluster *cluster, enum past_mode mode,
+                                           const struct dialog *dialog, struct fs_result *result,
+                                           struct failure *f);
 /* Warn if the mode of `dir` has no effect yet, because the history is off above it or for the whole cluster. */
 void history_warn_if_overruled(struct cluster *cluster, const char *dir,
                                const struct dialog *dialog);
@@ -54,7 +56,7 @@ void history_warn_if_overruled(struct cluster *cluster, const char *dir,
  * Returns the error with which FS_OP_ACCESS_SET would fail (-EUSERS, -E2BIG or -EXDEV), or an error of
  * own_rights_get(). Even if the result is 0, the cluster may still refuse: see docs/reference/guarantees.md,
  * "Known problems". */
-int history_check_new_zone(struct cluster *cluster, uint64_t ino);
+[[nodiscard]] int history_check_new_zone(struct cluster *cluster, uint64_t ino);
 
 /* ---- usage.c ---- */
 
@@ -70,7 +72,7 @@ struct history_use {
  * The sizes are estimates. A removed file counts for the last directory in which the history shows it. A short-lived
  * file may be in no history point at all. It then counts for the deepest directory that contains all directories which
  * changed at that time, and that can be the root. */
-int history_read_usage(struct cluster *cluster, struct history_use **table);
+[[nodiscard]] int history_read_usage(struct cluster *cluster, struct history_use **table);
 void history_free_usage(struct history_use *table);
 
 #endif

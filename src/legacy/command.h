@@ -35,7 +35,8 @@ struct old_command {
 
 /* Decode the payload of a log entry of the first release. *c then points into `p`. Returns RFS_ECORRUPT if the payload
  * is damaged, or is a command of a later release. */
-int old_command_get(const void *p, size_t n, struct old_command *c, struct rfs_err *err);
+[[nodiscard]] int old_command_get(const void *p, size_t n, struct old_command *c,
+                                  struct rfs_err *err);
 
 /* Translate an old operation to the current struct fs_op. The kind is FS_OP_NONE if the operation no longer exists. */
 struct fs_op old_op_translate(const struct old_op *old);

@@ -28,7 +28,7 @@ struct store_snapshot_info;
 
 /* Apply a log entry of kind RAFT_ENTRY_MIGRATED, which holds a command of the first release. Errors: those of
  * store_apply(); RFS_ECORRUPT. */
-int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *err);
+[[nodiscard]] int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *err);
 
 /* ---- converting a data directory. The old directory stays unchanged. The caller has checked that the paths
  * fit into PATH_MAX. ---- */
@@ -45,7 +45,8 @@ struct convert_target {
 
 /* Convert the store, the log and, if it exists, the file `peers` of the old directory `dir`. Write the results to `to`,
  * and sync them. */
-int convert_dir(const char *dir, const struct convert_target *to, struct rfs_err *err);
+[[nodiscard]] int convert_dir(const char *dir, const struct convert_target *to,
+                              struct rfs_err *err);
 
 /* The names of other directories that the first release may have left in a data directory. Ends with NULL. */
 extern const char *const convert_dir_leftovers[];
@@ -61,8 +62,8 @@ typedef int legacy_read_fn(void *ctx, struct buf *chunk, struct rfs_err *err);
 /* Create a store in `store_dir` from a backup of the first release. `chunk` contains its first chunk, and `read` reads
  * the others. *info gets the log position, the digest and the counts from the backup's header. After an error, the
  * caller removes `store_dir`. */
-int legacy_convert_backup(struct buf *chunk, const char *store_dir,
-                          struct store_snapshot_info *info, legacy_read_fn *read, void *ctx,
-                          struct rfs_err *err);
+[[nodiscard]] int legacy_convert_backup(struct buf *chunk, const char *store_dir,
+                                        struct store_snapshot_info *info, legacy_read_fn *read,
+                                        void *ctx, struct rfs_err *err);
 
 #endif

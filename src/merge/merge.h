@@ -140,16 +140,16 @@ struct merge {
 /* Read the backup and the cluster, and list the steps of the merge and its conflicts. If m->fit is not MERGE_FITS, the
  * lists stay empty unless `is_forced` is set. Returns -EAGAIN if concurrent renames of directories disturbed every
  * attempt to read the cluster's tree. */
-int merge_decide(struct merge *m);
+[[nodiscard]] int merge_decide(struct merge *m);
 /* Whether two results of merge_decide() have the same steps, on the same versions of the same files. */
 bool merge_has_same_steps(const struct merge *a, const struct merge *b);
 /* Restrict the cluster's groups and access rules where the backup's are stricter, and change the cluster's files as
  * merge_decide() planned. Stops at the first failure. To plan the remaining steps, call merge_decide() again. Returns
  * RFS_EPRECONDITION if the file m->failed_key has changed since merge_decide() read it. */
-int merge_apply(struct merge *m);
+[[nodiscard]] int merge_apply(struct merge *m);
 /* Like merge_apply(), but changes no files. It only restricts the cluster's groups and access rules where the backup's
  * are stricter. Rules for directories that do not exist in the cluster yet are skipped. */
-int merge_apply_access_only(struct merge *m);
+[[nodiscard]] int merge_apply_access_only(struct merge *m);
 void merge_free(struct merge *m);
 
 /* A whole merge. The caller sets `input`, and the cluster and the user of `plan`. It frees `merge`, `plan` and the
@@ -166,8 +166,8 @@ struct merge_run {
 };
 
 /* Both return 0, or the code of r->failure or r->obstacle. */
-int merge_plan(struct merge_run *r);
-int merge_execute(struct merge_run *r);
+[[nodiscard]] int merge_plan(struct merge_run *r);
+[[nodiscard]] int merge_execute(struct merge_run *r);
 /* Notify the leader that the backup was merged up to `newest`, so that the leader can close the split (roster/split.h)
  * from which the backup came. Does nothing unless every change in the backup is in the cluster or is a conflict. */
 void merge_finish(const struct merge_run *r, struct raft_pos newest);

@@ -142,17 +142,19 @@ static inline bool merge_is_changed(const struct merge *m, const struct tree_fil
 /* ---- sides.c ---- */
 
 /* Execute `op` on the side `s`. `res` may be NULL; its data is valid until the next call for that side. */
-int merge_ask(const struct merge_side *s, const struct fs_op *op, struct fs_result *res);
+[[nodiscard]] int merge_ask(const struct merge_side *s, const struct fs_op *op,
+                            struct fs_result *res);
 /* Read all files of the side `s`, as they were at the history point `at` (0: as they are now), into the empty tree
  * `root`. The status reports that `raftctl sync` stores in the cluster are skipped. */
-int merge_read_tree(const struct merge_side *s, uint64_t at, struct trees *t,
-                    struct tree_name *root);
-int merge_find_point(struct merge_side *s, uint64_t common);
+[[nodiscard]] int merge_read_tree(const struct merge_side *s, uint64_t at, struct trees *t,
+                                  struct tree_name *root);
+[[nodiscard]] int merge_find_point(struct merge_side *s, uint64_t common);
 /* Whether the read error `rc` only means that the file, or the requested old version of it, does not exist. */
 bool merge_is_unavailable(int rc);
 /* Append the NUL-terminated names of the inode's extended attributes to `names`. The attributes that record earlier
  * merges (MERGE_RECEIPT_PREFIX) are skipped. */
-int merge_list_xattrs(const struct merge_side *s, uint64_t at, uint64_t ino, struct buf *names);
+[[nodiscard]] int merge_list_xattrs(const struct merge_side *s, uint64_t at, uint64_t ino,
+                                    struct buf *names);
 struct tree_name *merge_next_name(const struct tree_name *name);
 /* Returns false for sockets, files that vanish by themselves, and the merge's temporary files. */
 bool merge_is_mergeable(const struct tree_name *name);
@@ -166,13 +168,13 @@ int merge_compare(const struct merge *m, const struct tree_file *b, const struct
 /* The next four functions return 1 for yes, 0 for no or unknown, or a negative error. */
 
 /* Whether the cluster has left the contents and attributes of its file `c` alone since the split. */
-int merge_has_old_data(const struct merge *m, const struct tree_file *c);
+[[nodiscard]] int merge_has_old_data(const struct merge *m, const struct tree_file *c);
 /* Whether the cluster's file has had the name `c`, in the same directory, since the split. */
-int merge_is_old_name(const struct merge *m, const struct tree_name *c);
+[[nodiscard]] int merge_is_old_name(const struct merge *m, const struct tree_name *c);
 /* Whether any file had the path of `name` at merge_horizon(). */
-int merge_had_path(const struct merge *m, const struct tree_name *name);
+[[nodiscard]] int merge_had_path(const struct merge *m, const struct tree_name *name);
 /* Whether the history shows that the inode existed before the split. */
-int merge_had_inode(const struct merge *m, uint64_t ino);
+[[nodiscard]] int merge_had_inode(const struct merge *m, uint64_t ino);
 
 /* ---- fit.c ---- */
 
@@ -183,22 +185,22 @@ void merge_judge_fit(struct merge *m);
 /* ---- receipt.c ---- */
 
 /* Set m->receipt. */
-int merge_read_receipts(struct merge *m);
+[[nodiscard]] int merge_read_receipts(struct merge *m);
 /* Whether an earlier merge already handled the backup's log entry `index`. */
 bool merge_is_settled(const struct merge *m, uint64_t index);
 /* Whether an earlier merge named the path as a conflict, and the cluster's file has not changed since. */
 bool merge_is_open_conflict(const struct merge *m, struct merge_path p);
 /* Record the paths at which the steps pass through a state that neither side has. Call this before the first step, and
  * merge_remove_pending() after the last one. merge_is_pending() tests what an interrupted merge has recorded. */
-int merge_write_pending(const struct merge *m);
-int merge_remove_pending(const struct merge *m);
+[[nodiscard]] int merge_write_pending(const struct merge *m);
+[[nodiscard]] int merge_remove_pending(const struct merge *m);
 bool merge_is_pending(const struct merge *m, const struct tree_name *name);
 bool merge_needs_receipt(const struct merge *m);
 /* Record the merge `m` in the cluster. `merged` is the result of merge_decide() after the steps of `m`.
  *
  * The receipt has space for about 6,000 files. If a newer backup changes a file that did not fit, the next merge
  * reports a conflict. */
-int merge_write_receipt(const struct merge *m, const struct merge *merged);
+[[nodiscard]] int merge_write_receipt(const struct merge *m, const struct merge *merged);
 
 /* ---- origins.c ---- */
 
@@ -206,13 +208,13 @@ int merge_write_receipt(const struct merge *m, const struct merge *merged);
  *
  * Without the history, one of the last files that were created before the split can count as new. That happens if the
  * backup's side both wrote and renamed it. */
-int merge_find_origins(struct merge *m);
+[[nodiscard]] int merge_find_origins(struct merge *m);
 
 /* ---- removals.c ---- */
 
 /* Set `is_removed` and `is_successor` in the backup's names. All inodes of the backup up to `last_old`
  * existed at merge_horizon(). */
-int merge_find_removals(const struct merge *m, uint64_t last_old);
+[[nodiscard]] int merge_find_removals(const struct merge *m, uint64_t last_old);
 
 /* ---- choose.c ---- */
 
@@ -222,14 +224,14 @@ int merge_find_removals(const struct merge *m, uint64_t last_old);
  * file. A path counts as touched if the cluster created and removed a file there, but not if that was a directory.
  * Without the history, a chmod or chown of a directory is a conflict if the cluster added or removed a name in that
  * directory. */
-int merge_choose(struct merge *m);
+[[nodiscard]] int merge_choose(struct merge *m);
 void merge_set_verdict(const struct tree_name *name, enum merge_verdict verdict);
 /* Whether the backup's name `b` is a directory that exists only for the files in it. Its removal is no change. */
 bool merge_is_made_on_demand(const struct merge *m, const struct tree_name *b);
 
 /* ---- wholes.c ---- */
 
-int merge_find_wholes(const struct merge *m); /* sets merge_name.is_whole */
+[[nodiscard]] int merge_find_wholes(const struct merge *m); /* sets merge_name.is_whole */
 
 /* ---- reconcile.c ---- */
 
@@ -239,7 +241,7 @@ int merge_find_wholes(const struct merge *m); /* sets merge_name.is_whole */
  * Two further cases are conflicts, because they could expose a private file:
  * - The backup's side changed a file in a private directory, and the cluster moved the file out of that directory.
  * - The backup's side moved a file out of a directory that the cluster made private. */
-int merge_reconcile(struct merge *m);
+[[nodiscard]] int merge_reconcile(struct merge *m);
 
 /* ---- protections.c ---- */
 
@@ -247,14 +249,14 @@ void merge_compare_access(struct merge *m);
 
 /* ---- destroyed.c ---- */
 
-int merge_find_destroyed(struct merge *m);
+[[nodiscard]] int merge_find_destroyed(struct merge *m);
 
 /* ---- copy.c ---- */
 
 /* Copy a file from the backup to the cluster, by creating or updating it there. `name` is the file's name in the merged
  * tree (m->trees.wanted). In the cluster, the parent directory must already be at its final path. */
-int merge_copy_file(const struct merge *m, const struct tree_name *name);
+[[nodiscard]] int merge_copy_file(const struct merge *m, const struct tree_name *name);
 /* Copy the attributes of `f` from the backup to the cluster. `f` is a file of the merged tree (m->trees.wanted). */
-int merge_copy_attributes(const struct merge *m, const struct tree_file *f);
+[[nodiscard]] int merge_copy_attributes(const struct merge *m, const struct tree_file *f);
 
 #endif

@@ -38,8 +38,8 @@ typedef void (*http_serve)(void *ctx, const struct http_request *rq, struct http
 
 /* Start to listen on host:port; `host` is a name or an address. Looking up a name blocks. Errors:
  * -errno. */
-int http_start(struct http **out, uv_loop_t *loop, const char *host, uint16_t port,
-               http_serve serve, void *ctx, struct rfs_err *err);
+[[nodiscard]] int http_start(struct http **out, uv_loop_t *loop, const char *host, uint16_t port,
+                             http_serve serve, void *ctx, struct rfs_err *err);
 /* Stop the HTTP server at once. A later turn of the loop frees it. */
 void http_stop(struct http *h);
 

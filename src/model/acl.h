@@ -57,7 +57,7 @@ enum acl_kind acl_kind_of(struct fs_str name);
  * (required if there are USERs or GROUPs), and one OTHER, in this order. The id of a USER or GROUP
  * must not be ACL_ID_NONE. It may occur twice; then the first entry applies.
  * Errors: -EINVAL, -EOPNOTSUPP (another version), -E2BIG. */
-int acl_get(struct acl *a, const void *p, size_t n);
+[[nodiscard]] int acl_get(struct acl *a, const void *p, size_t n);
 void acl_put(struct buf *b, const struct acl *a);
 
 /* The functions below need a non-empty access control list from acl_get(). Of a file's `mode`, they

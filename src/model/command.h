@@ -60,11 +60,11 @@ void wire_put_encoded_command(struct buf *b, const struct store_cmd *c, const vo
 void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into
  * `p`. Errors: RFS_ECORRUPT. */
-int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op *op,
-                     struct rfs_err *err);
+[[nodiscard]] int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op *op,
+                                   struct rfs_err *err);
 
 /* Encode and decode a protocol version as the payload of a log entry of kind RAFT_ENTRY_VERSION. */
 void wire_put_version(struct buf *b, uint32_t version);
-int wire_get_version(const void *p, size_t n, uint32_t *version, struct rfs_err *err);
+[[nodiscard]] int wire_get_version(const void *p, size_t n, uint32_t *version, struct rfs_err *err);
 
 #endif

@@ -78,9 +78,9 @@ struct exact_search exact_search_key(const struct when *w, struct fs_str key, bo
 struct exact_search exact_search_each(const struct when *w);
 /* Process the result of s->op. Returns 1 if s->op must be sent again for the next page, 0 if the search has ended, or
  * an error. */
-int exact_search_take(struct exact_search *s, const struct fs_result *res);
+[[nodiscard]] int exact_search_take(struct exact_search *s, const struct fs_result *res);
 /* Call this if a search has found no kept version. It sets `why` to RFS_ENOTKEPT, with a message that names the nearest
  * times for which the history has the key. */
-int exact_search_explain(const struct exact_search *s, struct rfs_err *why);
+[[nodiscard]] int exact_search_explain(const struct exact_search *s, struct rfs_err *why);
 
 #endif

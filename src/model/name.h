@@ -24,15 +24,15 @@ bool fs_str_has_prefix(struct fs_str text, struct fs_str prefix);
 
 /* Check the name of a directory entry. Returns 0, -ENAMETOOLONG, or -EINVAL if the name is empty, is "." or "..", or
  * contains '/' or NUL. */
-int fs_name_check(struct fs_str name);
+[[nodiscard]] int fs_name_check(struct fs_str name);
 
 /* Check the name of an extended attribute. Returns 0, -ERANGE if it is too long, or -EINVAL if it is empty or contains
  * NUL. */
-int fs_xattr_name_check(struct fs_str name);
+[[nodiscard]] int fs_xattr_name_check(struct fs_str name);
 
 /* Check the path of a key: names that are valid for fs_name_check(), separated by single slashes.
  * One leading slash is allowed and ignored. Returns 0, -EINVAL or -ENAMETOOLONG. */
-int fs_path_check(struct fs_str path);
+[[nodiscard]] int fs_path_check(struct fs_str path);
 
 /* Move the first name of the path `rest` to `component`. Returns false if `rest` has none. */
 bool fs_path_next(struct fs_str *rest, struct fs_str *component);

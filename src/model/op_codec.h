@@ -23,7 +23,7 @@ struct fields fs_op_fields(enum fs_op_kind kind);
 void fs_op_put(struct buf *b, const struct fs_op *op);
 /* Decode an operation from the content of the field FS_OP_FIELD. Pass NULL for `p` if the message lacks that field. The
  * names and data of `op` then point into `p`. Errors: RFS_ECORRUPT. */
-int fs_op_get(const uint8_t *p, size_t n, struct fs_op *op, struct rfs_err *err);
+[[nodiscard]] int fs_op_get(const uint8_t *p, size_t n, struct fs_op *op, struct rfs_err *err);
 
 size_t fs_op_size(const struct fs_op *op); /* the total length of the operation's names and data */
 
@@ -32,6 +32,6 @@ struct fs_op *fs_op_dup(const struct fs_op *op);
 
 /* Check the lengths of names and data in an operation: 0, -ENAMETOOLONG or -EFBIG. If they are
  * valid, the operation fits into a log entry. */
-int fs_op_check_lengths(const struct fs_op *op);
+[[nodiscard]] int fs_op_check_lengths(const struct fs_op *op);
 
 #endif

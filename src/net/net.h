@@ -227,9 +227,10 @@ void net_conn_give_up(struct net_conn *c);
  *
  * Errors: -EADDRINUSE, -EADDRNOTAVAIL, -EHOSTUNREACH (unknown host name) or another errno. `err`
  * names the address. On error, nothing is left in the loop. */
-int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_identity *self,
-               const struct net_limits *limits, const char *host, uint16_t port,
-               const struct net_handler *handler, void *ctx, struct rfs_err *err);
+[[nodiscard]] int net_listen(struct net_listener **out, uv_loop_t *loop,
+                             const struct net_identity *self, const struct net_limits *limits,
+                             const char *host, uint16_t port, const struct net_handler *handler,
+                             void *ctx, struct rfs_err *err);
 uint16_t net_listener_port(const struct net_listener *l);
 /* Whether clients have lately had to wait for their TLS handshakes, because so many connect. */
 bool net_listener_is_busy(const struct net_listener *l);

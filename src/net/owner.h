@@ -20,6 +20,6 @@
  *
  * The peer's socket has no user before accept(2). So call this only for an accepted connection, or
  * after the server has sent something. */
-int owner_judge(int fd, uint32_t trusted, bool accepted, struct rfs_err *err);
+[[nodiscard]] int owner_judge(int fd, uint32_t trusted, bool accepted, struct rfs_err *err);
 
 #endif

@@ -51,8 +51,8 @@ struct node_opts {
  * RFS_ECONFIG: neither `config` nor the membership contains the id; RFS_EIDENTITY; RFS_ECORRUPT;
  * -EBUSY: another process uses the data directory; -EADDRINUSE; -EADDRNOTAVAIL and
  * -EHOSTUNREACH: without `missing_host`; -errno. */
-int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
-               struct rfs_err *err);
+[[nodiscard]] int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
+                             struct rfs_err *err);
 
 /* Stop: transfer the leadership if the node leads, and write everything to disk. Calls stopped()
  * when the node has been freed. A failed node begins to stop only in the next turn of the event loop, so

@@ -185,20 +185,22 @@ struct replica_shell node_shell(struct node *n);
 /* founders.c */
 /* Get the members that the cluster was founded with; none if this node was or must be added later.
  * Errors: RFS_ECONFIG, RFS_ECORRUPT, -errno. */
-int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err);
+[[nodiscard]] int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err);
 /* Refuse to found a cluster on a network without `raftd --bootstrap`. Call this before the log is opened. Error:
  * RFS_EIDENTITY. */
-int founders_check_start(const struct node *n, struct rfs_err *err);
+[[nodiscard]] int founders_check_start(const struct node *n, struct rfs_err *err);
 /* Warn about nodes in cluster.toml that are not members. Call this after the log was read, as it
  * has the latest configuration. Error: RFS_ECONFIG: a member has no address. */
-int founders_check(const struct node *n, struct rfs_err *err);
+[[nodiscard]] int founders_check(const struct node *n, struct rfs_err *err);
 
 /* own_address.c */
 /* config_tls_check_node() for the addresses that are known before the data directory is touched. */
-int own_address_check_given(const struct node *n, const struct node_opts *opts, struct rfs_err *err);
+[[nodiscard]] int own_address_check_given(const struct node *n, const struct node_opts *opts,
+                                          struct rfs_err *err);
 /* Set n->self: see `listen`, `advertise`, `metrics` and `api` in struct node_opts. Errors: RFS_ECONFIG, and those
  * of listen_probe(). */
-int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err);
+[[nodiscard]] int own_address_find(struct node *n, const struct node_opts *opts,
+                                   struct rfs_err *err);
 void own_address_log(const struct node *n); /* where the node listens */
 /* No original has answered. If the address is missing, log that once, with the advice to move. */
 void own_address_log_missing(struct node *n);
@@ -206,8 +208,8 @@ void own_address_log_missing(struct node *n);
 /* clone.c */
 struct replica_run clone_run_of(const struct net_conn *c);
 /* See net_identity.judge_hello. */
-int clone_check_hello(void *node, const struct wire_hello *h, const char *name,
-                      struct rfs_err *err);
+[[nodiscard]] int clone_check_hello(void *node, const struct wire_hello *h, const char *name,
+                                    struct rfs_err *err);
 void clone_take_client(struct node *n, const struct net_peer *peer); /* it may be a clone */
 void clone_look_for_original(struct node *n);                        /* if there is a reason */
 void clone_work(struct node *n);                                     /* in each turn */
@@ -215,7 +217,8 @@ void clone_work(struct node *n);                                     /* in each 
 /* splits.c */
 void node_splits_start(struct node *n); /* sets its fields of n->identity */
 void node_carry_split(void *node, const char *address, const struct wire_split *m);
-int node_save_changes(void *node, const char *name, raft_index newest, struct rfs_err *err);
+[[nodiscard]] int node_save_changes(void *node, const char *name, raft_index newest,
+                                    struct rfs_err *err);
 
 /* keyring.c */
 extern const struct replica_keyring node_keyring;
@@ -230,7 +233,7 @@ bool node_refuse_old_joiner(const struct node_conn *c, const struct wire_admin *
 
 /* files.c */
 /* Raise the process's limit of open files, and set n->limits. Errors: -EMFILE: it is too low. */
-int node_share_files(struct node *n, struct rfs_err *err);
+[[nodiscard]] int node_share_files(struct node *n, struct rfs_err *err);
 
 /* peer.c */
 void peers_update(void *node, const struct raft_conf *conf); /* connect to its members */
@@ -239,7 +242,8 @@ struct node_peer *peer_by_id(const struct node *n, raft_id id);
 void peers_add_listed(struct node *n); /* pass the addresses of the cluster file to the replica */
 void peer_retry_now(struct node_peer *p);
 /* Check that a member is a witness exactly if the configuration says so. Error: RFS_EIDENTITY. */
-int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rfs_err *err);
+[[nodiscard]] int peer_check_kind(const struct node *n, const struct net_peer *peer,
+                                  struct rfs_err *err);
 /* The process `run` of another node has connected to this node. */
 void peer_take_hello(struct node *n, const struct net_peer *from, const struct replica_run *run);
 void peers_flush(struct node *n);
@@ -270,13 +274,13 @@ void dial_back_client_closed(struct node_conn *c);
 void event_log_notice(struct node *n, const struct raft_notice *note);
 
 /* etcd_api.c */
-int node_api_start(struct node *n, struct rfs_err *err);
+[[nodiscard]] int node_api_start(struct node *n, struct rfs_err *err);
 void node_api_stop(struct node *n); /* asynchronous: see n->closing */
 /* If `c` comes from another node, save that node's API address for use after `c` has closed. */
 void node_api_remember_address(const struct node_conn *c);
 
-/* web.c */
-int web_start(struct node *n, struct rfs_err *err); /* if n->self.metrics_port is not 0 */
+/* web.c If n->self.metrics_port is not 0. */
+[[nodiscard]] int web_start(struct node *n, struct rfs_err *err);
 void web_stop(struct node *n);                      /* a later turn of the loop frees it */
 
 #endif

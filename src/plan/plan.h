@@ -142,8 +142,8 @@ struct plan_count plan_count_removals(const struct plan *plan);
 /* Warn if the plan removes more than half of the files in `dir`. The user probably gave the wrong directory or time. */
 void plan_warn_of_removals(struct plan *plan, const char *dir);
 /* Set `loss` and `hazard` in all files, and show them to the user. After a failure, shows what was found so far. */
-int plan_review(struct plan *plan, struct failure *f);
-int plan_confirm(const struct plan *plan, struct failure *f);
+[[nodiscard]] int plan_review(struct plan *plan, struct failure *f);
+[[nodiscard]] int plan_confirm(const struct plan *plan, struct failure *f);
 void plan_free(struct plan *plan);
 
 /* ---- risks.c ---- */
@@ -166,24 +166,24 @@ enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mo
 
 /* Find the files of the plan whose old contents will be lost. Sets their `loss` fields, and plan->has_sure_loss.
  * Errors: those of cluster_wait(). */
-int plan_find_losses(struct plan *plan);
+[[nodiscard]] int plan_find_losses(struct plan *plan);
 
 /* ---- databases.c ---- */
 
 /* Set PLAN_CHANGES_DATABASE in all existing files of the SQLite databases that plan->database_steps change. Files that
  * are not in the plan yet are appended to it. Errors: those of cluster_wait(). */
-int plan_find_databases(struct plan *plan);
+[[nodiscard]] int plan_find_databases(struct plan *plan);
 
 /* ---- locks.c; errors are those of cluster_wait() ---- */
 
 /* Set `is_locked` and `is_blocked` in all files of the plan, according to the cluster's current locks. */
-int plan_find_locks(struct plan *plan);
+[[nodiscard]] int plan_find_locks(struct plan *plan);
 /* Lock the files for which plan_is_guarded() is true, so that other programs cannot get an exclusive lock on them. The
  * locks last until plan_unlock(), or until the session ends. Returns -EAGAIN if some files still have `is_blocked` set
  * after `wait_ms` or an interruption; no locks are held in that case. */
-int plan_lock(struct plan *plan, uint64_t wait_ms);
+[[nodiscard]] int plan_lock(struct plan *plan, uint64_t wait_ms);
 /* Like cluster_ask() for a change of files. It fails with -ESTALE if the session that held the locks has ended. */
-int plan_change(struct plan *plan, struct fs_op op, struct fs_result *result);
+[[nodiscard]] int plan_change(struct plan *plan, struct fs_op op, struct fs_result *result);
 void plan_unlock(struct plan *plan);
 
 /* ---- own_locks.c ---- */

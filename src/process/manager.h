@@ -29,7 +29,7 @@ struct manager {
 
 /* Create the notification socket, unless it is open already. The socket has a file name in `dir` only during this
  * call. */
-int manager_open(struct manager *m, const char *dir, struct rfs_err *err);
+[[nodiscard]] int manager_open(struct manager *m, const char *dir, struct rfs_err *err);
 /* Handle all messages that have arrived. Does not block. */
 void manager_receive(struct manager *m);
 /* Call this in the child, between fork(2) and exec. It sets the environment variables through which the program finds

@@ -14,10 +14,11 @@
 void process_find_program(const char *name, char path[PROCESS_PATH_MAX]);
 /* Start a program detached from the terminal, so that Ctrl-C does not kill it. Its output goes to the descriptor
  * `output`, or is discarded if that is -1. */
-int process_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err);
+[[nodiscard]] int process_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err);
 /* Run a program, and wait for it to exit. `output` receives the first line that it printed. *code receives its exit
  * status, or 128 plus the number of the signal that killed it. */
-int process_run(char *const argv[], char *output, size_t size, int *code, struct rfs_err *err);
+[[nodiscard]] int process_run(char *const argv[], char *output, size_t size, int *code,
+                              struct rfs_err *err);
 /* Wait until the process has exited. If it still runs after `ms` milliseconds, kill it. */
 void process_wait_end(pid_t pid, uint64_t ms);
 

@@ -218,7 +218,7 @@ void raft_recv_vote_resp(struct raft *r, const struct raft_msg *m);
 void raft_leader_start(struct raft *r);
 void raft_leader_probe(struct raft *r, struct raft_peer *p, raft_index next);
 void raft_leader_start_peer(struct raft *r, struct raft_peer *p);
-int raft_leader_propose(struct raft *r, const struct raft_entry *entries, size_t n);
+[[nodiscard]] int raft_leader_propose(struct raft *r, const struct raft_entry *entries, size_t n);
 void raft_leader_flush(struct raft *r);
 bool raft_leader_wants_flush(const struct raft *r);
 uint64_t raft_leader_deadline(const struct raft *r);
@@ -236,8 +236,8 @@ void raft_recv_append_resp(struct raft *r, const struct raft_msg *m);
 void raft_snapshot_begin(struct raft *r, struct raft_peer *p);
 void raft_snapshot_status(struct raft *r, raft_id id, struct raft_pos pos);
 void raft_log_was_cut(struct raft *r, struct raft_pos pos);
-int raft_snapshot_installed(struct raft *r, struct raft_pos pos, const struct raft_conf *conf,
-                            raft_index conf_index);
+[[nodiscard]] int raft_snapshot_installed(struct raft *r, struct raft_pos pos,
+                                          const struct raft_conf *conf, raft_index conf_index);
 
 /* ---- member.c ---- */
 
@@ -255,7 +255,7 @@ void raft_member_cut(struct raft *r, raft_index base);
 void raft_member_reset(struct raft *r, const struct raft_conf *conf, raft_index index);
 /* Replace the oldest known configuration by `conf` of entry `index`, unless the log has that entry. */
 void raft_member_set_oldest(struct raft *r, const struct raft_conf *conf, raft_index index);
-int raft_member_change(struct raft *r, const struct raft_conf *target);
+[[nodiscard]] int raft_member_change(struct raft *r, const struct raft_conf *target);
 /* At the end of each step: report committed configurations, and continue a membership change. */
 void raft_member_advance(struct raft *r);
 raft_index raft_conf_index(const struct raft *r);
@@ -283,7 +283,7 @@ raft_index raft_witness_last_index(const struct raft *r, const struct raft_peer 
 /* ---- transfer.c ---- */
 
 bool raft_is_slow_voter(const struct raft *r, raft_id id);
-int raft_transfer_begin(struct raft *r, raft_id to);
+[[nodiscard]] int raft_transfer_begin(struct raft *r, raft_id to);
 /* End a leadership transfer. `why`: the reason of its failure; NULL: a newer term began. */
 void raft_transfer_end(struct raft *r, const char *why);
 /* Before a leader steps down, it asks another voter to start an election at once. */

@@ -215,9 +215,9 @@ struct replica_opts {
 /* Open the data directory and recover. Blocks. The first turn must follow at once. The times are as
  * in replica_set_time(). `opts` is copied, but `log.ops` is borrowed until replica_free().
  * Errors: RFS_EIDENTITY, RFS_ECORRUPT, RFS_EVERSION, -errno. */
-int replica_open(struct replica **out, const struct replica_opts *opts,
-                 const struct replica_shell *shell, uint64_t mono_ns, uint64_t date_ns,
-                 struct rfs_err *err);
+[[nodiscard]] int replica_open(struct replica **out, const struct replica_opts *opts,
+                               const struct replica_shell *shell, uint64_t mono_ns,
+                               uint64_t date_ns, struct rfs_err *err);
 
 /* Stop: fail all waiting requests and write the log to disk. Blocks. Then the caller must call
  * replica_lost_client() for each client, finish all jobs, and call replica_free(). */
@@ -236,13 +236,14 @@ void replica_note_waiting_clients(struct replica *r);
 
 /* Check whether node `id` may connect. Returns 0 or the reason to refuse it: RFS_EIDENTITY if it
  * has lost its data and cannot be the leader, or an error of the disk. */
-int replica_accept_node(struct replica *r, raft_id id, uint64_t incarnation, struct rfs_err *err);
+[[nodiscard]] int replica_accept_node(struct replica *r, raft_id id, uint64_t incarnation,
+                                      struct rfs_err *err);
 /* Whether a witness may send `m` to a node: only answers and reports about itself. The caller of
  * replica_receive() must close the connection of a witness that sends anything else. */
 bool replica_may_witness_send(const struct wire_message *m);
 /* Handle a message (borrowed) of node `from`. On an error, the caller must close the connection. */
-int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
-                    const struct wire_message *m, struct rfs_err *err);
+[[nodiscard]] int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
+                                  const struct wire_message *m, struct rfs_err *err);
 /* Node `id` was refused, although the cluster's authority has signed its certificate: the roster has never
  * had this id. If this node is the only voter, it has signed that itself, and has then gone back in time. */
 void replica_note_stranger(struct replica *r, raft_id id);
@@ -270,8 +271,8 @@ void replica_identify_client(struct replica_client *c, const char *key, const ch
                              raft_id witness);
 void replica_lost_client(struct replica_client *c);
 /* Handle a message (borrowed) of a client. On an error, the caller must close the connection. */
-int replica_receive_request(struct replica_client *c, const struct wire_message *m,
-                            struct rfs_err *err);
+[[nodiscard]] int replica_receive_request(struct replica_client *c, const struct wire_message *m,
+                                          struct rfs_err *err);
 /* The number of this client's requests without an answer. If it is too high, the caller should stop
  * reading from the client. */
 unsigned replica_unanswered(const struct replica_client *c);
@@ -362,8 +363,8 @@ struct replica_run {
 /* Check a hello, after replica_accept_node(). `from` is the sender's IP address. Errors: -EEXIST: another
  * process answers at that node's address; -EALREADY: the node has another connection.
  * Otherwise call replica_accept_run() before replica_take_hello(). */
-int replica_check_run(struct replica *r, const struct replica_run *run, const char *from,
-                      struct rfs_err *err);
+[[nodiscard]] int replica_check_run(struct replica *r, const struct replica_run *run,
+                                    const char *from, struct rfs_err *err);
 /* true: the connection that this node has opened leads to another process. Open a new one. */
 bool replica_accept_run(struct replica *r, const struct replica_run *run);
 /* Call this before each replica_receive(). false: drop the message, and close the connection. */
@@ -393,7 +394,7 @@ uint64_t replica_wake_ms(const struct replica *r);
 /* ---- administration ---- */
 
 /* Transfer the leadership to `to`; 0: to the best voter. Errors: those of RAFT_EV_TRANSFER. */
-int replica_transfer(struct replica *r, raft_id to);
+[[nodiscard]] int replica_transfer(struct replica *r, raft_id to);
 /* Compact this node's database soon, in a job (store_reclaim()). Returns the value that
  * replica_reclaims_ended() has when that job has ended. */
 uint64_t replica_reclaim(struct replica *r);

@@ -42,7 +42,7 @@ struct cert_name {
 };
 
 /* Parse `uri`. Error: -EINVAL. */
-int cert_name_parse(struct cert_name *name, const char *uri, struct rfs_err *err);
+[[nodiscard]] int cert_name_parse(struct cert_name *name, const char *uri, struct rfs_err *err);
 void cert_name_uri(const struct cert_name *name, char uri[CERT_URI_MAX]);
 /* Describe the name in words: "node 2 of cluster demo", "client alice of cluster demo". */
 void cert_name_describe(const struct cert_name *name, char text[CERT_URI_MAX]);
@@ -53,6 +53,6 @@ bool cert_role_parse(const char *word, enum cert_role *role);
 /* Whether `text` may be used as CLUSTER or NAME in a raftfs:// URI. */
 bool cert_word_ok(const char *text);
 /* Like cert_word_ok(), but returns 0 or -EINVAL. `what` is for the message: "cluster name". */
-int cert_word_check(const char *text, const char *what, struct rfs_err *err);
+[[nodiscard]] int cert_word_check(const char *text, const char *what, struct rfs_err *err);
 
 #endif

@@ -141,7 +141,7 @@ struct roster {
 
 /* Decode and check a roster. The caller frees it with roster_free(). 0 bytes are an empty roster.
  * Error: RFS_ECORRUPT; then `r` is empty. */
-int roster_decode(struct roster *r, const void *p, size_t n, struct rfs_err *err);
+[[nodiscard]] int roster_decode(struct roster *r, const void *p, size_t n, struct rfs_err *err);
 void roster_encode(const struct roster *r, struct buf *out);
 /* Encode what the host `to` needs. Without data, that is only the authority, the nodes and a split. */
 void roster_encode_for(const struct roster *r, const struct roster_host *to, struct buf *out);
@@ -160,7 +160,8 @@ struct roster_host *roster_find_node(const struct roster *r, uint64_t node_id);
 bool roster_text_names_node(const char *text, uint64_t node_id, const char *name,
                             const char *address);
 /* Check that `text` names a node of the roster. Error: -ENOENT; the message lists the nodes. */
-int roster_check_node_named(const struct roster *r, const char *text, struct rfs_err *err);
+[[nodiscard]] int roster_check_node_named(const struct roster *r, const char *text,
+                                          struct rfs_err *err);
 /* `hash`: the hash of a token's secret, or at least its first ROSTER_TOKEN_ID_CHARS characters. */
 struct roster_token *roster_find_token(struct roster *r, const char *hash);
 /* Whether the host may have the key of the authority. A standby needs that key, so that after a takeover the old authority
@@ -175,9 +176,9 @@ bool roster_has_used(const struct roster_host *h, const struct roster_token *t);
 bool roster_lists(const struct roster *r, const struct cert_name *name, const char *key);
 struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster);
 /* Check that the roster lists node `node_id`. Error: -EINVAL. */
-int roster_check_node(const struct roster *r, uint64_t node_id, struct rfs_err *err);
+[[nodiscard]] int roster_check_node(const struct roster *r, uint64_t node_id, struct rfs_err *err);
 /* Check a list of groups, with commas between their names. It may be empty. Error: -EINVAL. */
-int roster_check_groups(const char *groups, struct rfs_err *err);
+[[nodiscard]] int roster_check_groups(const char *groups, struct rfs_err *err);
 /* Whether `h` is a service whose saved certificate is from an earlier authority. */
 bool roster_has_old_cert(const struct roster *r, const struct roster_host *h);
 /* Put the names of these services into the empty buffer `names`, as one text with its NUL. Returns
@@ -197,25 +198,26 @@ void roster_set_authority(struct roster *r, const char cert[ROSTER_PEM_BYTES], u
 void roster_extend_chain(struct roster *r, const char *cert);
 
 /* Errors: -EINVAL, -E2BIG, -EEXIST (the name of the service is in use). */
-int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now_s,
-                     struct rfs_err *err);
+[[nodiscard]] int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now_s,
+                                   struct rfs_err *err);
 /* `id`: as in roster_find_token(). Error: -ENOENT. */
-int roster_revoke_token(struct roster *r, const char *id, struct rfs_err *err);
+[[nodiscard]] int roster_revoke_token(struct roster *r, const char *id, struct rfs_err *err);
 
 /* Add a host that shows the token with this hash. `wish` has its key, and the name, node id and
  * address that it asks for; without an address, the host runs no node. The role comes from the
  * token. A name that is in use gets a number; a service gets exactly the name in its token. If the
  * host repeats its request, nothing changes.
  * Errors: -EACCES (the token is not valid for this), -EEXIST (node id, service), -EINVAL, -E2BIG. */
-int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
-                struct rfs_err *err);
+[[nodiscard]] int roster_join(struct roster *r, const char *hash, const struct roster_host *wish,
+                              int64_t now_s, struct rfs_err *err);
 /* Undo the join of the host with this key, if it is listed. If the host has used the token with this
  * hash, the token gets this use back. Error: -EBUSY: the host's node has been a voter, or has caught up as a learner. */
-int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err);
+[[nodiscard]] int roster_leave(struct roster *r, const char *hash, const char *key,
+                               struct rfs_err *err);
 /* Keep a node listed for a few minutes, while it is removed from the members and added again.
  * `index` is the last applied log entry. Errors: those of roster_check_node(). */
-int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t index, int64_t now_s,
-                       struct rfs_err *err);
+[[nodiscard]] int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t index,
+                                     int64_t now_s, struct rfs_err *err);
 /* Record that the service with this key has saved a certificate of the present authority. The date
  * only moves forward, and by an hour at least, so a client cannot keep the roster changing. */
 void roster_note_cert(struct roster *r, const char *key, int64_t expires_s, int64_t now_s);

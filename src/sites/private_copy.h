@@ -24,10 +24,11 @@ struct private_copy {
 /* Create the temporary directory c->dir, and check that its disk has enough free space. `bytes` is the size of the
  * standby's data, and `reserve_bytes` is the space that a node keeps free. `mount` is the mount point for the temporary
  * cluster, or NULL to use a directory inside c->dir. */
-int private_copy_prepare(struct private_copy *c, const char *mount, uint64_t bytes,
-                         uint64_t reserve_bytes, struct rfs_err *err);
+[[nodiscard]] int private_copy_prepare(struct private_copy *c, const char *mount, uint64_t bytes,
+                                       uint64_t reserve_bytes, struct rfs_err *err);
 /* Start the cluster, wait until it is mounted, and check that it accepts a write. `idle` only waits. */
-int private_copy_start(struct private_copy *c, struct cluster *idle, struct rfs_err *err);
+[[nodiscard]] int private_copy_start(struct private_copy *c, struct cluster *idle,
+                                     struct rfs_err *err);
 bool private_copy_runs(struct private_copy *c);
 /* Stop the temporary cluster, and remove all its files. Call this even if private_copy_prepare() or
  * private_copy_start() failed. */

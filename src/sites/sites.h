@@ -29,9 +29,10 @@ struct host;
 
 /* Check that the cluster can switch to the site of the member `id`. If that node votes already, only
  * switchover_finish() is left to do. Otherwise standbys_plan_switchover() builds the request. */
-int switchover_check(const struct survey *s, raft_id id, struct failure *f);
+[[nodiscard]] int switchover_check(const struct survey *s, raft_id id, struct failure *f);
 /* Errors: -EAGAIN if a standby has stayed unfit for the whole timeout, and those of cluster_admin(). */
-int switchover_start(struct cluster *c, const struct wire_admin *ask, struct failure *f);
+[[nodiscard]] int switchover_start(struct cluster *c, const struct wire_admin *ask,
+                                   struct failure *f);
 /* Wait until the nodes of `ask` vote. Returns the status of all nodes, or NULL after RFS_ENOQUORUM. */
 const struct survey *switchover_finish(struct cluster *c, const struct wire_admin *ask,
                                        struct failure *f);
@@ -52,11 +53,11 @@ struct takeover {
 
 /* Ask the nodes, and choose the standby. Changes nothing, but ends all earlier surveys. After a refusal because the
  * other site works, t->chosen is still set. */
-int takeover_plan(struct cluster *c, struct takeover *t, struct failure *f);
+[[nodiscard]] int takeover_plan(struct cluster *c, struct takeover *t, struct failure *f);
 /* Call this after a question to the user, because the main site may have returned. Fails if the choice has changed. */
-int takeover_plan_again(struct cluster *c, struct takeover *t, struct failure *f);
+[[nodiscard]] int takeover_plan_again(struct cluster *c, struct takeover *t, struct failure *f);
 /* Returns when the chosen standby leads, or has locked out this host. */
-int takeover_start(struct cluster *c, struct takeover *t, struct failure *f);
+[[nodiscard]] int takeover_start(struct cluster *c, struct takeover *t, struct failure *f);
 /* Wait until the other standbys vote, or make no more progress. Returns the status of all nodes. Returns NULL after
  * RFS_ENOQUORUM, and without an error if t->locks_out_host. */
 const struct survey *takeover_finish(struct cluster *c, struct takeover *t, struct failure *f);
@@ -69,8 +70,8 @@ struct survivor_plan;
 
 /* Ask the other members, to which `c` is connected, for their status `s`. Unless `is_forced`, fail with -EBUSY if they
  * may be a majority. After an interruption, the error is -EINTR, and `s` is incomplete. */
-int recovery_check_others(struct cluster *c, const struct survivor_plan *plan, bool is_forced,
-                          const struct survey **s, struct failure *f);
+[[nodiscard]] int recovery_check_others(struct cluster *c, const struct survivor_plan *plan,
+                                        bool is_forced, const struct survey **s, struct failure *f);
 
 /* ---- rejoin ---- */
 
@@ -85,17 +86,19 @@ struct rejoin {
 
 /* The host keeps its settings, and gets new keys and a new copy of the data. It keeps its name and its id, unless
  * another host has them. */
-int rejoin_host(struct host *h, const struct rejoin *r, struct rfs_err *err);
+[[nodiscard]] int rejoin_host(struct host *h, const struct rejoin *r, struct rfs_err *err);
 
 /* ---- split ---- */
 
-int split_fetch(struct cluster *c, struct wire_split_status *split, struct failure *f);
+[[nodiscard]] int split_fetch(struct cluster *c, struct wire_split_status *split,
+                              struct failure *f);
 /* Ask the user, and record that the nodes in `lost`, a WIRE_ADMIN_SPLIT_LOST, are permanently gone. Refuses if they
  * have unmerged changes, unless it `discards` them. `split` comes from split_fetch(), and is updated. */
-int split_close(struct cluster *c, const struct dialog *d, const struct wire_admin *lost,
-                bool discards, struct wire_split_status *split, struct failure *f);
+[[nodiscard]] int split_close(struct cluster *c, const struct dialog *d,
+                              const struct wire_admin *lost, bool discards,
+                              struct wire_split_status *split, struct failure *f);
 /* After split_close(), fail if one of the nodes has contacted the cluster again. */
-int split_check_closed(const struct wire_split_status *split, const struct wire_admin *lost,
-                       struct failure *f);
+[[nodiscard]] int split_check_closed(const struct wire_split_status *split,
+                                     const struct wire_admin *lost, struct failure *f);
 
 #endif

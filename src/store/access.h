@@ -20,8 +20,8 @@ enum access_level store_level_of_inode(struct store *s, const struct access_view
 /* Check whether the current access rules allow a caller to run an operation, without executing it. Returns 0 or
  * -EACCES. After -EACCES, *res says which access is missing; its data is borrowed until the next call into the
  * store. */
-int store_check_rights(struct store *s, struct fs_caller caller, const struct fs_op *op,
-                       struct fs_result *res);
+[[nodiscard]] int store_check_rights(struct store *s, struct fs_caller caller,
+                                     const struct fs_op *op, struct fs_result *res);
 /* The id of the certificate that a session belongs to; 0: none, or the session is not open. */
 uint64_t store_session_caller(const struct store *s, uint64_t id);
 /* Whether the session is open and belongs to a different certificate than `caller` does. */

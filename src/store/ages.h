@@ -21,7 +21,8 @@ struct store_age {
 
 /* Describe the entry `name` of the directory `dir`, or with an empty name the directory itself. Errors: -ENOENT, and
  * those of the engine. */
-int store_get_age(struct store *s, uint64_t dir, struct fs_str name, struct store_age *age);
+[[nodiscard]] int store_get_age(struct store *s, uint64_t dir, struct fs_str name,
+                                struct store_age *age);
 /* The number that the next new inode will get. All earlier inodes had lower numbers. */
 uint64_t store_next_ino(const struct store *s);
 

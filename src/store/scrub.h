@@ -21,11 +21,11 @@ raft_index store_scrubbed(const struct store *s);
  *   4. Call store_scrub_end() after step 3 has succeeded. */
 void store_scrub_begin(struct store *s, raft_index index);
 bool store_scrub_must_wait(const struct store *s);
-int store_scrub_work(struct store *s, raft_index index, struct rfs_err *err);
+[[nodiscard]] int store_scrub_work(struct store *s, raft_index index, struct rfs_err *err);
 void store_scrub_end(struct store *s, raft_index index);
 
 /* When a Raft snapshot replaces this store, rename it to DIR.replaced-TIME instead of deleting it. */
-int store_keep_when_replaced(struct store *s, struct rfs_err *err);
+[[nodiscard]] int store_keep_when_replaced(struct store *s, struct rfs_err *err);
 
 /* Search for an old copy of the node's data, because `raftctl destroy` does not erase values from such a copy. A copy
  * is a directory that fsdir_rename_aside() has renamed to NAME.WORD-TIME. The search covers renamed copies of the

@@ -41,8 +41,8 @@ struct store_snapshot;
  *
  * Thread: open and close: the store's owner. next and seek: any thread, one at a time, while the
  * owner uses the store. */
-int store_snapshot_open(struct store *s, size_t chunk_bytes, struct store_snapshot **out,
-                        struct rfs_err *err);
+[[nodiscard]] int store_snapshot_open(struct store *s, size_t chunk_bytes,
+                                      struct store_snapshot **out, struct rfs_err *err);
 /* Leave out the past (model/past.h), and the contents of files without a name. The digest in the chunks
  * may then differ from that of the store. Call this before the first chunk is read. */
 void store_snapshot_omit_past(struct store_snapshot *sn);
@@ -61,11 +61,12 @@ const struct store_snapshot_info *store_snapshot_info(const struct store_snapsho
 /* Replace the contents of `out` by the next chunk of a snapshot, and return 1; 0: no more chunks.
  * Every node makes the same chunks from the same state. Errors: RFS_ECORRUPT, -EIO; then close the
  * snapshot. */
-int store_snapshot_next(struct store_snapshot *sn, struct buf *out, struct rfs_err *err);
+[[nodiscard]] int store_snapshot_next(struct store_snapshot *sn, struct buf *out,
+                                      struct rfs_err *err);
 
 /* Let store_snapshot_next() continue with chunk `seq`, counted from 0, for instance after a lost
  * connection. -EINVAL: neither this chunk nor the one before it was read yet. */
-int store_snapshot_seek(struct store_snapshot *sn, uint64_t seq);
+[[nodiscard]] int store_snapshot_seek(struct store_snapshot *sn, uint64_t seq);
 
 /* ---- receiving ---- */
 
@@ -75,8 +76,8 @@ struct store_import;
  * With opts->engine, build it in that engine, which must be empty, and ignore `dir`. Of `opts`,
  * only `engine` and version_max are used. Errors: as store_open(), and -EEXIST if the engine
  * contains records. Thread: for all functions below: any thread, one at a time. They may block. */
-int store_import_begin(struct store_import **out, const char *dir, const struct store_opts *opts,
-                       struct rfs_err *err);
+[[nodiscard]] int store_import_begin(struct store_import **out, const char *dir,
+                                     const struct store_opts *opts, struct rfs_err *err);
 
 /* Begin an import that checks all records, but stores none. */
 struct store_import *store_import_begin_check(void);
@@ -90,21 +91,22 @@ struct store_import *store_import_begin_check(void);
  * Other errors end the import, and so does an RFS_ECORRUPT that says the snapshot itself is wrong;
  * every later call returns the same error again. RFS_EVERSION: this program does not know the
  * format, or does not support the cluster's protocol version. */
-int store_import_chunk(struct store_import *im, const void *p, size_t n, struct rfs_err *err);
+[[nodiscard]] int store_import_chunk(struct store_import *im, const void *p, size_t n,
+                                     struct rfs_err *err);
 
 /* Write the new store to disk, so that store_switch() can use it. With opts->engine: store_open()
  * can then open that engine. -EINVAL: the last chunk is missing. Takes `im`; after an error the new
  * store is removed. */
-int store_import_finish(struct store_import *im, struct rfs_err *err);
+[[nodiscard]] int store_import_finish(struct store_import *im, struct rfs_err *err);
 /* Stop an import, and remove the incomplete new store. Takes `im`, which may be NULL. */
 void store_import_abandon(struct store_import *im);
 
 /* Replace the store in `dir`, which must be closed, by the finished import. If this fails or the
  * process crashes, the next store_open() finds either the old store or the new one, complete.
  * -ENOENT: there is no finished import. Blocks. */
-int store_switch(const char *dir, struct rfs_err *err);
+[[nodiscard]] int store_switch(const char *dir, struct rfs_err *err);
 /* The first step of store_switch(), for which the old store may still be open. The next store_open()
  * does the rest. If the disk has no room, the old store remains valid. */
-int store_choose_import(const char *dir, struct rfs_err *err);
+[[nodiscard]] int store_choose_import(const char *dir, struct rfs_err *err);
 
 #endif

@@ -129,8 +129,8 @@ struct store_opts {
  * Errors: RFS_ECORRUPT; RFS_EVERSION: a newer program wrote the store, or the cluster's protocol
  * version is above version_max; -EBUSY: another process has the store open; other negative
  * errno. */
-int store_open(struct store **out, const char *dir, const struct store_opts *opts,
-               struct rfs_err *err);
+[[nodiscard]] int store_open(struct store **out, const char *dir, const struct store_opts *opts,
+                             struct rfs_err *err);
 
 #define STORE_PATH_MAX 4096
 
@@ -141,8 +141,8 @@ enum store_source {
 	STORE_RECEIVED, /* a complete snapshot beside `dir`, which store_open() would move to `dir` */
 	STORE_MISSING, /* there is no store; store_open() would create one in `dir` */
 };
-int store_locate(const char *dir, enum store_source *source, char path[STORE_PATH_MAX],
-                 struct rfs_err *err);
+[[nodiscard]] int store_locate(const char *dir, enum store_source *source,
+                               char path[STORE_PATH_MAX], struct rfs_err *err);
 
 /* Close the store. Committed commands are flushed first; commands that were applied but not
  * committed are dropped. Takes `s`, which may be NULL. */
@@ -169,12 +169,13 @@ struct raft_pos store_applied(const struct store *s);
  *                   replies, or chunks or trees that this command needs removed are still being deleted
  *
  * Returns 0, or a negative error of the engine; then the store must not be used any more. */
-int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cmd,
-                struct fs_result *res, struct rfs_err *err);
+[[nodiscard]] int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cmd,
+                              struct fs_result *res, struct rfs_err *err);
 
 /* Apply a log entry of any kind but RAFT_ENTRY_MIGRATED. `cmd` is the decoded command, if the entry has one. */
-int store_apply_entry(struct store *s, const struct raft_entry *e, const struct store_cmd *cmd,
-                      struct fs_result *res, struct rfs_err *err);
+[[nodiscard]] int store_apply_entry(struct store *s, const struct raft_entry *e,
+                                    const struct store_cmd *cmd, struct fs_result *res,
+                                    struct rfs_err *err);
 
 /* Prepare to apply up to STORE_PREFETCH_MAX operations. This only makes store_apply() faster: it
  * changes nothing, reads no disk, and accepts any operation. */
@@ -185,8 +186,8 @@ void store_prefetch(struct store *s, const struct fs_op *ops, size_t n);
  * bytes that it does not interpret; they are part of the digest and of every snapshot. `pos` and
  * errors are as for store_apply(). -EFBIG: there are more than STORE_MEMBERSHIP_BYTES_MAX bytes,
  * and the store must not be used any more. */
-int store_set_membership(struct store *s, struct raft_pos pos, const void *conf, size_t len,
-                         struct rfs_err *err);
+[[nodiscard]] int store_set_membership(struct store *s, struct raft_pos pos, const void *conf,
+                                       size_t len, struct rfs_err *err);
 
 /* The latest membership configuration and its position; 0 bytes at position 0 if there is none.
  * *conf is borrowed until the next store_set_membership(). */
@@ -200,7 +201,8 @@ void store_get_membership(const struct store *s, struct raft_pos *pos, const voi
  * store_apply() replies -EINVAL to an operation of a later version, as older nodes do. If a version
  * changes what an existing operation does, that must depend on store_version() too;
  * tests/unit/test_released_logs.c fails otherwise. */
-int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, struct rfs_err *err);
+[[nodiscard]] int store_set_version(struct store *s, struct raft_pos pos, uint32_t version,
+                                    struct rfs_err *err);
 uint32_t store_version(const struct store *s); /* the cluster's protocol version */
 
 /* The log index at which the last restore or recovery has continued; 0: there was none. */
@@ -213,8 +215,8 @@ uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t ra
 /* Begin a new epoch in the store of a stopped node. Log indexes and inode numbers continue at
  * start.index, all sessions of clients end, and `conf` becomes the membership configuration. The
  * store then counts as an installed snapshot. Does not commit. Errors: as store_apply(). */
-int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, size_t len,
-                      uint64_t date_ns, struct rfs_err *err);
+[[nodiscard]] int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf,
+                                    size_t len, uint64_t date_ns, struct rfs_err *err);
 
 /* The bytes of the last FS_OP_ROSTER_SET; borrowed until the next store_apply(). */
 struct store_roster {
@@ -238,14 +240,15 @@ uint64_t store_quota_inodes_max(const struct store *s);
 /* Commit the batch: everything that was applied since the last commit. After a crash, the store
  * contains a batch completely or not at all. (store_read() also sees commands that are not
  * committed yet.) A commit only changes memory. It fails if the store has failed before. */
-int store_commit(struct store *s, struct rfs_err *err);
+[[nodiscard]] int store_commit(struct store *s, struct rfs_err *err);
 
 /* Execute an operation that only reads. res->data is borrowed until the next call. res->err is the
  * outcome, such as -ENOENT or -EINVAL. Returns 0, or a negative error of the engine. */
-int store_read_as(struct store *s, struct fs_caller caller, const struct fs_op *op,
-                  struct fs_result *res, struct rfs_err *err);
+[[nodiscard]] int store_read_as(struct store *s, struct fs_caller caller, const struct fs_op *op,
+                                struct fs_result *res, struct rfs_err *err);
 /* The same with all rights, for reads that no client has asked for. */
-int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, struct rfs_err *err);
+[[nodiscard]] int store_read(struct store *s, const struct fs_op *op, struct fs_result *res,
+                             struct rfs_err *err);
 
 /* An FS_OP_ETCD_READ of many keys would delay other clients, so store_read() sets res->err to
  * -E2BIG. A reader is a read-only view of the store at the time of this call, and allows much
@@ -261,8 +264,8 @@ void store_reader_return_listings(struct store *reader, struct store *s);
 /* If a reader executes an FS_OP_ETCD_READ whose bytes_max exceeds ETCD_RESULT_BYTES_MAX, it defers
  * most values (struct etcd_key), and sets res->value to their total size. This function appends a part
  * of such a value to `out`. Errors: as for store_read(). */
-int store_reader_get_value(struct store *reader, uint64_t ino, uint64_t offset, uint64_t len,
-                           struct buf *out, struct rfs_err *err);
+[[nodiscard]] int store_reader_get_value(struct store *reader, uint64_t ino, uint64_t offset,
+                                         uint64_t len, struct buf *out, struct rfs_err *err);
 void store_reader_free_result(struct store *reader); /* if the reader stays open for its values */
 
 /* A checksum of all replicated records, as of `pos`. Equal states have equal digests, whatever the
@@ -277,8 +280,8 @@ void store_get_digest(const struct store *s, struct store_digest *d);
 /* Read all records, compute the digest again, and check that the records agree with each other
  * (links, sizes, files without names). Returns 0, or RFS_ECORRUPT for the first contradiction.
  * Slow: calls `told`, unless it is NULL, from time to time with the number of bytes read so far. */
-int store_verify(struct store *s, void (*told)(void *ctx, uint64_t bytes), void *ctx,
-                 struct rfs_err *err);
+[[nodiscard]] int store_verify(struct store *s, void (*told)(void *ctx, uint64_t bytes), void *ctx,
+                               struct rfs_err *err);
 
 bool store_session_known(const struct store *s, uint64_t id); /* whether it is open */
 void store_each_session(struct store *s, void (*each)(void *ctx, uint64_t id, uint64_t timeout_ms),
@@ -391,14 +394,15 @@ bool store_tidy(struct store *s);
 struct store_flush;
 struct store_flush *store_flush_begin(struct store *s);
 void store_flush_work(struct store_flush *f);
-int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_err *err);
+[[nodiscard]] int store_flush_end(struct store_flush *f, struct raft_pos *durable,
+                                  struct rfs_err *err);
 
 /* Whether the disk had no room to open the database for writing. Such a store answers reads, and applies
  * entries in memory. It makes no flush, and the last flush of the previous process may not be durable. */
 bool store_is_unwritable(const struct store *s);
 /* Try again to open the database for writing. Nothing else may use the store meanwhile, and no reader may
  * be open. Returns 0 also if there is still no room. After an error, the store is not usable. Blocks. */
-int store_try_writable(struct store *s, struct rfs_err *err);
+[[nodiscard]] int store_try_writable(struct store *s, struct rfs_err *err);
 
 /* From now on, a compaction fails rather than leave fewer free bytes on the disk. */
 void store_set_untouched_bytes(struct store *s, uint64_t bytes);

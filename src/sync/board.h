@@ -73,8 +73,8 @@ void sync_board_put_step(struct buf *steps, const char *key, const char *host, c
  * of the calling host; it can be NULL with SYNC_READ_ALL.
  * Errors: -EAGAIN: the reports keep changing; -E2BIG: too many hosts are running; errors from the cluster. After an
  * error, do not use `b`, except to read into it again or to free it. */
-int sync_board_read(struct cluster *c, const char *key, enum sync_scope scope, const char *reader,
-                    struct sync_board *b);
+[[nodiscard]] int sync_board_read(struct cluster *c, const char *key, enum sync_scope scope,
+                                  const char *reader, struct sync_board *b);
 /* Whether the file .shortlist (shortlist.h) is up to date. If so, the file names each host that holds an update slot,
  * and each host on which a version recently failed. */
 bool sync_board_has_shortlist(const struct sync_board *b);

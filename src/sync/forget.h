@@ -12,8 +12,8 @@
 /* Remove the reports of the `n` `hosts` in one transaction. The hosts must be entries of `b`, and `n` must not exceed
  * SYNC_FORGET_MAX. Returns RFS_EPRECONDITION if one of these reports or the file .shortlist changed after `b` was read.
  * Other errors come from the cluster. */
-int sync_forget_hosts(struct cluster *c, const char *key, const struct sync_board *b,
-                      struct sync_host *const *hosts, size_t n);
+[[nodiscard]] int sync_forget_hosts(struct cluster *c, const char *key, const struct sync_board *b,
+                                    struct sync_host *const *hosts, size_t n);
 /* If more than SYNC_DOWN_MAX hosts are down, remove the oldest of their reports. The report of a host that holds an
  * update slot or failed recently (sync_host.is_needed) is kept. */
 void sync_forget_oldest(struct cluster *c, const char *key, const struct sync_board *b);

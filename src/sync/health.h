@@ -31,8 +31,8 @@ static inline bool sync_unit_is_down(enum sync_service service)
 
 /* Run the command that the user configured for `step`: --check, --exec or --health. If `purpose` is SYNC_FOR_TRIAL, the
  * command runs for the version under test. Otherwise it runs for the last version that passed on this host. */
-int sync_run_step(const struct sync_local *l, enum sync_step step, enum sync_purpose purpose,
-                  struct rfs_err *err);
+[[nodiscard]] int sync_run_step(const struct sync_local *l, enum sync_step step,
+                                enum sync_purpose purpose, struct rfs_err *err);
 struct sync_finding sync_health_examine(const struct sync_local *l, struct sync_exam exam);
 /* Check the service. If the check fails quickly, repeat it once to confirm the failure. */
 struct sync_finding sync_health_confirm(const struct sync_local *l, enum sync_purpose purpose);

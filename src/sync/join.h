@@ -13,7 +13,7 @@
 /* Read the hosts' reports, and create the file HOST.alive that shows this host as running. If this host lost its local
  * state, it recovers its list of failed versions from the report that it published earlier.
  * Errors: see member.h; -EAGAIN is also returned while another session still holds the host's name. */
-int sync_join(struct sync_member *m, struct sync_local *l, enum sync_scope scope,
-              struct rfs_err *err);
+[[nodiscard]] int sync_join(struct sync_member *m, struct sync_local *l, enum sync_scope scope,
+                            struct rfs_err *err);
 
 #endif

@@ -27,13 +27,13 @@ void sync_log(const struct sync_settings *s, bool is_error, const char *fmt, ...
 
 /* Save l->report to the local disk if it has changed. Then remove the local copies of versions that are no longer
  * needed. */
-int sync_local_save(struct sync_local *l, struct rfs_err *err);
+[[nodiscard]] int sync_local_save(struct sync_local *l, struct rfs_err *err);
 
 /* Make a local copy of `v`, the next version to test. `head` is the listing of the cluster's current version. If `v` is
  * that version, this function fetches the files in `head`. For an older `v`, it reuses the local copy
  * report.settled_copy if that copy holds `v`, and otherwise reads the cluster's history. */
-int sync_local_fetch(struct sync_local *l, const struct sync_tree *head,
-                     const struct sync_version *v, struct rfs_err *err);
+[[nodiscard]] int sync_local_fetch(struct sync_local *l, const struct sync_tree *head,
+                                   const struct sync_version *v, struct rfs_err *err);
 void sync_local_drop_next(struct sync_local *l);
 /* If the fetched version `v` has the same files as the last version that passed on this host, accept `v` without a
  * test, and return true. */

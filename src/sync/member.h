@@ -34,17 +34,19 @@ struct sync_member {
 
 /* Set `err` to say that reading or writing the reports failed with `code`, and set m->self to NULL. Returns
  * err->code. */
-int sync_member_fail(struct sync_member *m, int code, struct rfs_err *err);
+[[nodiscard]] int sync_member_fail(struct sync_member *m, int code, struct rfs_err *err);
 /* Publish the report, unless the same report is already published. */
-int sync_member_publish(struct sync_member *m, const struct sync_report *r, struct rfs_err *err);
+[[nodiscard]] int sync_member_publish(struct sync_member *m, const struct sync_report *r,
+                                      struct rfs_err *err);
 /* Take an update slot by publishing the report `r`, which says that this host is testing a version. Returns -EAGAIN if
  * a test began or failed on any host after this host last read the reports. */
-int sync_member_claim(struct sync_member *m, const struct sync_report *r, struct rfs_err *err);
+[[nodiscard]] int sync_member_claim(struct sync_member *m, const struct sync_report *r,
+                                    struct rfs_err *err);
 /* Publish a report that contains a new failure, without waiting for the reply. */
 void sync_member_warn(struct sync_member *m, const struct sync_report *r);
 /* Rewrite the file .shortlist if it is outdated. If too many hosts are down, also remove the oldest status reports of
  * those hosts (forget.h). Does nothing if m->board holds the reports of only some hosts. */
-int sync_member_tidy(struct sync_member *m, struct rfs_err *err);
+[[nodiscard]] int sync_member_tidy(struct sync_member *m, struct rfs_err *err);
 void sync_member_free(struct sync_member *m);
 
 #endif

@@ -23,19 +23,20 @@ struct rollout_search {
 
 /* Find synced directories, and read their rollout status into `all`, which must be empty. `dialog` gets a warning for
  * each status that is incomplete. The caller must free `all`, even after an error. */
-int rollout_read(struct cluster *c, const struct rollout_search *search, struct sync_summaries *all,
-                 const struct dialog *dialog, struct failure *f);
+[[nodiscard]] int rollout_read(struct cluster *c, const struct rollout_search *search,
+                               struct sync_summaries *all, const struct dialog *dialog,
+                               struct failure *f);
 /* Read the rollout status of each synced directory that the caller's certificate may read. `timeout_ms` is an idle
  * timeout. Does nothing if the nodes' status replies in `s` show that no leader is reachable.
  *
  * Returns an error if the synced directories cannot be listed. If only one directory cannot be read, the error is
  * stored in that directory's entry in `all`. */
-int rollout_glance(struct cluster *c, const struct survey *s, uint64_t timeout_ms,
-                   struct sync_summaries *all);
+[[nodiscard]] int rollout_glance(struct cluster *c, const struct survey *s, uint64_t timeout_ms,
+                                 struct sync_summaries *all);
 /* Send the first requests of rollout_glance() in advance, to save round trips. */
 void rollout_glance_ahead(struct cluster *c, const struct survey *s);
 /* An interruption can cancel a read midway. Read `all` again, with a short timeout that ignores interruptions. */
-int rollout_read_again(struct cluster *c, struct sync_summaries *all);
+[[nodiscard]] int rollout_read_again(struct cluster *c, struct sync_summaries *all);
 /* Ask why the directory `key` has SYNC_STATE_MISSING. Returns a text such as "this path is not a directory". */
 const char *rollout_explain_missing(struct cluster *c, const char *key);
 
@@ -64,23 +65,24 @@ struct rollout_follower {
 /* Keep `all`, a result of rollout_read(), up to date until a version is rejected or all rollouts have finished. Each
  * successful poll sets *state to the worst state among the directories.
  * Errors: -ETIMEDOUT; -EINTR; and errors from the cluster or from follower->on_version. */
-int rollout_follow(struct cluster *c, struct sync_summaries *all,
-                   const struct rollout_follower *follower, enum sync_state *state);
+[[nodiscard]] int rollout_follow(struct cluster *c, struct sync_summaries *all,
+                                 const struct rollout_follower *follower, enum sync_state *state);
 
 /* ---- rollouts_steer.c ---- */
 
 /* Read the status of the directory s->key for one of the next two functions. `found` is the result of rollout_read() for
  * that key. It may be empty, because a host without write access to SYNC_BOARDS cannot report its status, but still
  * syncs, and obeys orders. The caller frees `s` with sync_summary_clear(). */
-int rollout_read_exactly(struct cluster *c, const struct sync_summaries *found,
-                         struct sync_summary *s, struct failure *f);
+[[nodiscard]] int rollout_read_exactly(struct cluster *c, const struct sync_summaries *found,
+                                       struct sync_summary *s, struct failure *f);
 /* `raftctl rollout retry` or `urgent`, for the version in `s`. */
-int rollout_give_order(struct cluster *c, const struct sync_summary *s, enum sync_order_kind kind,
-                       struct failure *f);
+[[nodiscard]] int rollout_give_order(struct cluster *c, const struct sync_summary *s,
+                                     enum sync_order_kind kind, struct failure *f);
 /* Remove the reports of `n` hosts that are down, at most SYNC_FORGET_MAX. If the version was rejected only because of
  * these hosts, this first asks for confirmation. Afterwards, s->state is the state without them. */
-int rollout_forget(struct cluster *c, struct sync_summary *s, const char *const *names, size_t n,
-                   const struct dialog *dialog, struct failure *f);
+[[nodiscard]] int rollout_forget(struct cluster *c, struct sync_summary *s,
+                                 const char *const *names, size_t n, const struct dialog *dialog,
+                                 struct failure *f);
 
 /* ---- rollouts_text.c ----
  *

@@ -78,12 +78,12 @@ struct sync_summaries {
  * rules, so that the search sends no request that the nodes would deny.
  * Errors: -E2BIG: the search hit a size limit; errors from the cluster. `all` then has the keys that were found so
  * far. */
-int sync_find_boards(struct cluster *c, const struct access_view *view, const char *near,
-                     struct sync_summaries *all);
+[[nodiscard]] int sync_find_boards(struct cluster *c, const struct access_view *view,
+                                   const char *near, struct sync_summaries *all);
 void sync_summaries_free(struct sync_summaries *all);
 /* Read the hosts' reports and the synced directory, and compute the rollout's state. Errors: those of
  * sync_board_read(), and -EACCES; `s` is then empty. */
-int sync_summary_read(struct cluster *c, struct sync_summary *s, int64_t now_ns);
+[[nodiscard]] int sync_summary_read(struct cluster *c, struct sync_summary *s, int64_t now_ns);
 void sync_summary_clear(struct sync_summary *s); /* frees everything in `s` except s->key */
 /* Whether `s` is incomplete, because sync_summary_read() failed or skipped the reports of some hosts. A failure with
  * -EACCES does not count. */

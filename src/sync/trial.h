@@ -59,20 +59,20 @@ struct sync_trial {
  * set, call sync_trial_recover() to roll back the unfinished test. */
 
 /* Test the version in report.testing, which sync_local_fetch() must have fetched. */
-int sync_trial_run(struct sync_trial *t, struct rfs_err *err);
+[[nodiscard]] int sync_trial_run(struct sync_trial *t, struct rfs_err *err);
 /* Handle a service that failed some time after its version (report.good) had passed the test: roll back to the earlier
  * version report.settled. t->why must describe the failure. `index` is a recent index of the Raft log. */
-int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err);
+[[nodiscard]] int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err);
 /* Restore the files of the last good version in the local directory. If a test was left unfinished, record it as
  * failed, and roll it back. */
-int sync_trial_recover(struct sync_local *l, struct rfs_err *err);
+[[nodiscard]] int sync_trial_recover(struct sync_local *l, struct rfs_err *err);
 /* Reload the service with the last good version, and end the test that report.testing may name. If the service fails
  * afterwards, the host is broken, but no version is blamed. */
-int sync_trial_reload(struct sync_local *l, struct rfs_err *err);
+[[nodiscard]] int sync_trial_reload(struct sync_local *l, struct rfs_err *err);
 /* Install the fetched version `v` on a host that has no version yet, and whose service has not started. Only the
  * --check command runs. Returns -ECANCELED if the check or the installation fails. Unless `is_trusted`, the version
  * must still be tested later. */
-int sync_trial_prepare(struct sync_local *l, const struct sync_version *v, bool is_trusted,
-                       struct rfs_err *err);
+[[nodiscard]] int sync_trial_prepare(struct sync_local *l, const struct sync_version *v,
+                                     bool is_trusted, struct rfs_err *err);
 
 #endif

@@ -7,19 +7,21 @@
 #include "../roster/cert.h"
 
 /* Error: -EIO. */
-int authority_create(struct authority *a, const char *cluster, int64_t now_s, struct rfs_err *err);
+[[nodiscard]] int authority_create(struct authority *a, const char *cluster, int64_t now_s,
+                                   struct rfs_err *err);
 /* Whether a->key is a valid key, and belongs to a->cert. */
 bool authority_can_sign(const struct authority *a);
 /* Issue a certificate for a host. Error: -EIO. */
-int authority_sign(const struct authority *a, const char *cluster, int64_t now_s, const struct roster_host *h,
-                   char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
+[[nodiscard]] int authority_sign(const struct authority *a, const char *cluster, int64_t now_s,
+                                 const struct roster_host *h, char cert[ROSTER_PEM_BYTES],
+                                 struct rfs_err *err);
 /* Sign the key of the authority whose certificate is `next`. Whoever trusts `a` and receives `cert`
  * then also accepts the certificates of `next`. Error: -EIO. */
-int authority_endorse(const struct authority *a, const char *next, char cert[ROSTER_PEM_BYTES],
-                      struct rfs_err *err);
+[[nodiscard]] int authority_endorse(const struct authority *a, const char *next,
+                                    char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
 /* Create a private key, and its public key. Error: -EIO. */
-int authority_create_key(char pem[ROSTER_PEM_BYTES], char key[ROSTER_KEY_BYTES],
-                         struct rfs_err *err);
+[[nodiscard]] int authority_create_key(char pem[ROSTER_PEM_BYTES], char key[ROSTER_KEY_BYTES],
+                                       struct rfs_err *err);
 
 /* When the certificate `cert` expires, in seconds since 1970; 0: `cert` is not valid. */
 int64_t authority_expiry_s(const char *cert);

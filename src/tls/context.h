@@ -36,10 +36,11 @@ struct tls_opts {
 
 /* Read the files and create the TLS settings. The certificate must be valid now, be issued by an
  * authority in `ca`, and belong to the key. */
-int tls_context_new(struct tls_context **out, const struct tls_opts *opts, struct rfs_err *err);
+[[nodiscard]] int tls_context_new(struct tls_context **out, const struct tls_opts *opts,
+                                  struct rfs_err *err);
 /* Read the files of certificates and keys again, and use them for new connections. On error, the
  * old ones stay in use. */
-int tls_context_reload(struct tls_context *t, struct rfs_err *err);
+[[nodiscard]] int tls_context_reload(struct tls_context *t, struct rfs_err *err);
 /* Free the TLS settings, which may be NULL. Existing connections continue to work. */
 void tls_context_free(struct tls_context *t);
 

@@ -35,25 +35,27 @@
 
 /* Create `dir` and all its files for the first host of a new cluster. Of `first`, the function
  * reads only name, node_id and address. Further errors: -EEXIST, -EINVAL (a name is not valid). */
-int host_files_create_cluster(const char *dir, const char *cluster, const struct roster_host *first,
-                              struct rfs_err *err);
+[[nodiscard]] int host_files_create_cluster(const char *dir, const char *cluster,
+                                            const struct roster_host *first, struct rfs_err *err);
 /* Create `dir` and host.key. Returns 1, or 0 if the key exists already, or an error. */
-int host_files_create_key(const char *dir, struct rfs_err *err);
+[[nodiscard]] int host_files_create_key(const char *dir, struct rfs_err *err);
 
-int host_files_path(const char *dir, const char *file, char path[TLS_PATH_MAX],
-                    struct rfs_err *err);
+[[nodiscard]] int host_files_path(const char *dir, const char *file, char path[TLS_PATH_MAX],
+                                  struct rfs_err *err);
 /* Check that this process may replace the files: it runs as root or as the owner of `dir`. */
-int host_files_check_writable(const char *dir, struct rfs_err *err);
+[[nodiscard]] int host_files_check_writable(const char *dir, struct rfs_err *err);
 /* Replace a file by the text `pem`. Only the owner can read a new file or a key. Other files keep
  * their mode, and belong to the owner of `dir` even if root writes them. */
-int host_files_write(const char *dir, const char *file, const char *pem, struct rfs_err *err);
+[[nodiscard]] int host_files_write(const char *dir, const char *file, const char *pem,
+                                   struct rfs_err *err);
 
 /* The id of the node that raftctl last found as the leader; 0: unknown. It is only a hint, so errors
  * are ignored. It is an extended attribute of `dir`, which needs no temporary file and no sync. */
 uint64_t host_files_read_leader(const char *dir);
 void host_files_write_leader(const char *dir, uint64_t id);
 
-int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct rfs_err *err);
+[[nodiscard]] int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES],
+                                         struct rfs_err *err);
 void host_files_read_proof(const char *dir, char proof[ROSTER_PROOF_BYTES]); /* "": there is none */
 
 /* A running node must not wait for this file, so it is not synced, and errors are ignored. 0: missing; -1: damaged. */
@@ -65,10 +67,11 @@ void host_files_read_rights(const char *dir, struct buf *out);
 void host_files_write_rights(const char *dir, const void *p, size_t n);
 
 /* The caller frees `r` with roster_free(). */
-int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *err);
+[[nodiscard]] int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *err);
 /* Put the contents of the file roster into the empty buffer `out`. */
 void host_files_encode_roster(const struct roster *r, struct buf *out);
 /* Replace the files roster and ca.pem. */
-int host_files_write_roster(const char *dir, const struct roster *r, struct rfs_err *err);
+[[nodiscard]] int host_files_write_roster(const char *dir, const struct roster *r,
+                                          struct rfs_err *err);
 
 #endif

@@ -20,8 +20,9 @@
  * certificate with `name` and the private key `key_pem` or, if that is NULL, the key in `dir`. It
  * accepts only servers whose certificate is signed by the authority with this fingerprint.
  * Errors: -EINVAL, -EIO, -errno. */
-int tls_context_new_joining(struct tls_context **out, const char *dir, const char *key_pem,
-                            const char *name, const char *fingerprint, struct rfs_err *err);
+[[nodiscard]] int tls_context_new_joining(struct tls_context **out, const char *dir,
+                                          const char *key_pem, const char *name,
+                                          const char *fingerprint, struct rfs_err *err);
 
 /* The newest roster that this process knows; NULL: `t` is NULL or not managed. */
 const struct roster *tls_managed_roster(const struct tls_context *t);
@@ -47,8 +48,8 @@ void tls_managed_take_cert(struct tls_context *t, const char *pem);
 /* Let tls_managed_needs_cert() be true until a new certificate has arrived. Then
  * tls_managed_get_outcome() returns 0, or why the files were not saved; before, -EINPROGRESS.
  * Errors: -EACCES, -EROFS: this process may not replace the files. */
-int tls_managed_demand_cert(struct tls_context *t, struct rfs_err *err);
-int tls_managed_get_outcome(const struct tls_context *t, struct rfs_err *err);
+[[nodiscard]] int tls_managed_demand_cert(struct tls_context *t, struct rfs_err *err);
+[[nodiscard]] int tls_managed_get_outcome(const struct tls_context *t, struct rfs_err *err);
 
 /* Call this regularly. Writes a roster that is not saved yet, and loads the files again if another
  * process has changed them. Logs errors. */

@@ -24,10 +24,10 @@ struct service_owner {
 struct service_dir *service_dir_open(const char *path, const struct service_owner *owner,
                                      struct rfs_err *err);
 /* Create an empty file that only its owner can read. Borrows `name`. */
-int service_dir_create(struct service_dir *d, const char *name, struct rfs_err *err);
+[[nodiscard]] int service_dir_create(struct service_dir *d, const char *name, struct rfs_err *err);
 /* Write and sync the contents of a file from service_dir_create(). */
-int service_dir_write(struct service_dir *d, const char *name, const void *p, size_t n,
-                      struct rfs_err *err);
+[[nodiscard]] int service_dir_write(struct service_dir *d, const char *name, const void *p,
+                                    size_t n, struct rfs_err *err);
 /* Free `d`. Unless `keep` is true, first remove the new files and directories, and restore the directory's owner. */
 void service_dir_close(struct service_dir *d, bool keep);
 

@@ -23,8 +23,8 @@ void tls_stream_free(struct tls_stream *s); /* `s` may be NULL */
  *   -EPIPE         the peer has closed the TLS connection
  *   RFS_EIDENTITY  one end has rejected the other end's certificate
  *   RFS_EPROTO     any other TLS error */
-int tls_stream_take(struct tls_stream *s, const void *p, size_t n, struct buf *plain,
-                    struct rfs_err *err);
+[[nodiscard]] int tls_stream_take(struct tls_stream *s, const void *p, size_t n, struct buf *plain,
+                                  struct rfs_err *err);
 
 /* Whether the handshake is complete. Only then may tls_stream_peer() and tls_stream_seal() be
  * called. */
@@ -36,7 +36,8 @@ const struct cert_name *tls_stream_peer(const struct tls_stream *s, struct rfs_e
 /* Check that the peer may connect. If the cluster manages certificates (managed.h), the handshake
  * proves only that the peer has the key of its certificate, so this call is required before the
  * peer's name is believed. `t`: as for tls_stream_new(). Error: RFS_EIDENTITY. */
-int tls_stream_admit(const struct tls_stream *s, const struct tls_context *t, struct rfs_err *err);
+[[nodiscard]] int tls_stream_admit(const struct tls_stream *s, const struct tls_context *t,
+                                   struct rfs_err *err);
 /* Whether the cluster's authority has signed the peer's certificate, for a node id after the roster's last. */
 bool tls_stream_is_later_node(const struct tls_stream *s, const struct tls_context *t);
 /* Whether the roster's authority, or one of its successors, has made `proof` for the peer (voter_proof.h). */
@@ -46,7 +47,7 @@ bool tls_stream_is_voter(const struct tls_stream *s, const struct tls_context *t
 const char *tls_stream_peer_key(const struct tls_stream *s);
 
 /* Encrypt `plain`, append it to tls_stream_out(), and empty `plain`. Error: RFS_EPROTO. */
-int tls_stream_seal(struct tls_stream *s, struct buf *plain, struct rfs_err *err);
+[[nodiscard]] int tls_stream_seal(struct tls_stream *s, struct buf *plain, struct rfs_err *err);
 
 /* The buffer with the encrypted data to send. The caller removes the bytes that it has sent, or
  * takes the whole buffer. */

@@ -40,10 +40,11 @@ struct tls_context {
 /* ---- stream.c ---- */
 
 /* Called by OpenSSL with the certificates of a peer. Returns 1 if the handshake may continue. */
-int tls_verify_peer(X509_STORE_CTX *v, void *unused);
+[[nodiscard]] int tls_verify_peer(X509_STORE_CTX *v, void *unused);
 /* OpenSSL's callback for ALPN; see tls_stream_offer_http(). */
-int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *chosen_len,
-                        const unsigned char *offered, unsigned offered_len, void *unused);
+[[nodiscard]] int tls_choose_protocol(SSL *ssl, const unsigned char **chosen,
+                                      unsigned char *chosen_len, const unsigned char *offered,
+                                      unsigned offered_len, void *unused);
 
 /* ---- settings.c, context.c, host_files.c ---- */
 
@@ -91,7 +92,7 @@ X509 *tls_read_cert(const char *path, struct rfs_err *err);
 EVP_PKEY *tls_read_key(const char *path, struct rfs_err *err);
 
 /* Get the name in a certificate. RFS_EIDENTITY: it has no valid raftfs:// name, or several. */
-int tls_cert_name(X509 *cert, struct cert_name *name, struct rfs_err *err);
+[[nodiscard]] int tls_cert_name(X509 *cert, struct cert_name *name, struct rfs_err *err);
 /* Get the raftfs:// URI in a certificate. Returns false if there is none, or more than one. */
 bool tls_cert_uri(X509 *cert, char *uri, size_t size);
 int64_t tls_time_s(const ASN1_TIME *t); /* since the epoch */

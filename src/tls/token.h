@@ -18,7 +18,8 @@ struct token {
 };
 
 /* Error: -EIO. */
-int token_create_secret(struct token *t, enum cert_role role, bool is_witness, struct rfs_err *err);
+[[nodiscard]] int token_create_secret(struct token *t, enum cert_role role, bool is_witness,
+                                      struct rfs_err *err);
 /* Whether `text` is a token with the mark for a host without a node. Earlier releases set no mark. */
 bool token_is_mount_only(const char *text);
 bool token_is_for_witness(const char *text); /* a hint of the same kind */
@@ -26,6 +27,6 @@ void token_hash_secret(const char *secret, char hash[ROSTER_HASH_BYTES]);
 
 void token_format(const struct token *t, char text[TOKEN_TEXT_BYTES]);
 /* Error: -EACCES. The message does not contain `text`, which may be almost a valid token. */
-int token_parse(struct token *t, const char *text, struct rfs_err *err);
+[[nodiscard]] int token_parse(struct token *t, const char *text, struct rfs_err *err);
 
 #endif

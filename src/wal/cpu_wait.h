@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 /* Open the schedstat file of the calling thread. Returns a file descriptor that the caller must close, or -1. */
-int cpu_wait_open(void);
+[[nodiscard]] int cpu_wait_open(void);
 /* Returns how many microseconds the thread has waited for a CPU in total, or 0 if that is unknown. `fd` is the result
  * of cpu_wait_open(), and may be -1. */
 uint64_t cpu_wait_us(int fd);

@@ -20,7 +20,7 @@ void decision_put(struct buf *b, raft_index index, enum decision decision);
 /* Search the log for the entry that declares the tentative entry at `pos` valid or void. *at gets the index of that
  * decision entry. If there is none (DECISION_OPEN), *at is the index after the last entry of the term pos.term. The
  * errors are those of wal_read(). */
-int decision_find(struct wal *w, struct raft_pos pos, enum decision *decision, raft_index *at,
-                  struct rfs_err *err);
+[[nodiscard]] int decision_find(struct wal *w, struct raft_pos pos, enum decision *decision,
+                                raft_index *at, struct rfs_err *err);
 
 #endif

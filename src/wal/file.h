@@ -43,7 +43,7 @@ extern const struct file_ops file_ops_posix;
 extern const struct file_ops file_ops_readonly;
 
 /* Create or replace file `name` in `dir`. After a crash, the old or the new file is complete. */
-int file_replace(const struct file_ops *f, const char *dir, const char *name, const void *p,
-                 size_t n, struct rfs_err *err);
+[[nodiscard]] int file_replace(const struct file_ops *f, const char *dir, const char *name,
+                               const void *p, size_t n, struct rfs_err *err);
 
 #endif

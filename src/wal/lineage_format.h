@@ -74,8 +74,8 @@ struct lineage_records {
 };
 
 /* Read the file into the empty buffer `saved`, and decode it. Errors: RFS_ECORRUPT, RFS_EPROTO, -errno. */
-int lineage_format_read(const struct file_ops *f, const char *path, struct buf *saved,
-                        struct lineage_records *out);
+[[nodiscard]] int lineage_format_read(const struct file_ops *f, const char *path, struct buf *saved,
+                                      struct lineage_records *out);
 /* Encode the whole file into `out`, replacing what `out` contained. */
 void lineage_format_encode(const struct lineage_records *rs, struct buf *out);
 

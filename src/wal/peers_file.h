@@ -15,9 +15,10 @@ struct known_peer {
 
 /* Read the file `dir`/`name` into `peers`, and set *n to the number of entries. A missing file is treated as an empty
  * list. Errors: RFS_ECORRUPT, -errno. */
-int peers_file_read(const struct file_ops *f, const char *dir, const char *name,
-                    struct known_peer peers[PEERS_FILE_MAX], size_t *n, struct rfs_err *err);
-int peers_file_write(const struct file_ops *f, const char *dir, const char *name,
-                     const struct known_peer *peers, size_t n, struct rfs_err *err);
+[[nodiscard]] int peers_file_read(const struct file_ops *f, const char *dir, const char *name,
+                                  struct known_peer peers[PEERS_FILE_MAX], size_t *n,
+                                  struct rfs_err *err);
+[[nodiscard]] int peers_file_write(const struct file_ops *f, const char *dir, const char *name,
+                                   const struct known_peer *peers, size_t n, struct rfs_err *err);
 
 #endif

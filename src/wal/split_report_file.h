@@ -13,7 +13,8 @@
 void split_report_read(const struct file_ops *f, const char *dir, struct split_report *r);
 /* Write *r to SPLIT_REPORT_FILE in `dir`, unless the previous call wrote the same bytes. The caller keeps `written`
  * between calls, and this function stores the written bytes in it. Blocks on disk I/O. */
-int split_report_write(const struct file_ops *f, const char *dir, const struct split_report *r,
-                       struct buf *written, struct rfs_err *err);
+[[nodiscard]] int split_report_write(const struct file_ops *f, const char *dir,
+                                     const struct split_report *r, struct buf *written,
+                                     struct rfs_err *err);
 
 #endif

@@ -78,8 +78,8 @@ struct wal_recovered {
 /* Open the log in `dir`, or create it. The parent directory must exist. Checks all records. Errors:
  * RFS_ECORRUPT with file and offset (then nothing was changed), RFS_EIDENTITY, RFS_EVERSION,
  * -errno. */
-int wal_open(struct wal **out, const char *dir, const struct wal_opts *opts,
-             struct wal_recovered *rec, struct rfs_err *err);
+[[nodiscard]] int wal_open(struct wal **out, const char *dir, const struct wal_opts *opts,
+                           struct wal_recovered *rec, struct rfs_err *err);
 
 /* Write the queue to disk if possible, end the writer thread and free `w`, which may be NULL. */
 void wal_close(struct wal *w);
@@ -146,7 +146,7 @@ uint64_t wal_stalled_ms(struct wal *w);
  * only writes for which the disk still has no space. */
 bool wal_work(struct wal *w);
 /* Without a writer thread: write everything that is queued. Errors: -ENOSPC, and as wal_poll(). */
-int wal_write_queue(struct wal *w, struct rfs_err *err);
+[[nodiscard]] int wal_write_queue(struct wal *w, struct rfs_err *err);
 
 /* Read up to `max_n` entries from `first` on. They have at most `max_bytes` bytes of payload
  * together, unless the first one alone has more. out[i].data is borrowed until the next call of any
@@ -191,7 +191,7 @@ bool wal_has_removed_files(struct wal *w);
  *
  * On a full disk, the old log remains on disk until there is room, and later appends wait for that.
  * After an error, the writer has failed. */
-int wal_reset(struct wal *w, struct raft_pos pos, struct rfs_err *err);
+[[nodiscard]] int wal_reset(struct wal *w, struct raft_pos pos, struct rfs_err *err);
 
 uint64_t wal_disk_bytes(const struct wal *w);
 

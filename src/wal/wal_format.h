@@ -36,11 +36,11 @@ struct wal_segment_head {
 /* Encode and decode the heads of the log's files: WAL_HEAD_BYTES at `p`. Decoding returns 0,
  * RFS_ECORRUPT (wrong magic or checksum) or RFS_EVERSION. */
 void wal_identity_put(uint8_t *p, const struct wal_identity *id);
-int wal_identity_get(const uint8_t *p, struct wal_identity *id);
+[[nodiscard]] int wal_identity_get(const uint8_t *p, struct wal_identity *id);
 void wal_state_put(uint8_t *p, const struct wal_state_head *h);
-int wal_state_get(const uint8_t *p, struct wal_state_head *h);
+[[nodiscard]] int wal_state_get(const uint8_t *p, struct wal_state_head *h);
 void wal_segment_put(uint8_t *p, const struct wal_segment_head *h);
-int wal_segment_get(const uint8_t *p, struct wal_segment_head *h);
+[[nodiscard]] int wal_segment_get(const uint8_t *p, struct wal_segment_head *h);
 
 /* Where a record is stored. The checksum of the record's header includes this place. */
 struct wal_place {

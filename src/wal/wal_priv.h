@@ -176,24 +176,27 @@ static inline struct segment *newest_segment(const struct wal *w)
 /* ---- io.c: complete reads and writes; errors name the file and the system call ---- */
 
 void wal_segment_name(uint64_t seq, char out[WAL_NAME_BYTES]);
-int io_open(struct wal *w, const char *name, bool create, int *fd, struct rfs_err *err);
+[[nodiscard]] int io_open(struct wal *w, const char *name, bool create, int *fd,
+                          struct rfs_err *err);
 /* Open a file for the owner's thread. wal_stalled_ms() measures only calls of the writer thread. */
-int io_open_untimed(struct wal *w, const char *name, bool create, int *fd, struct rfs_err *err);
-int io_read(const struct wal *w, int fd, const char *name, void *p, size_t n, uint64_t offset,
-            struct rfs_err *err);
-int io_write(struct wal *w, int fd, const char *name, const void *p, size_t n, uint64_t offset,
-             struct rfs_err *err);
+[[nodiscard]] int io_open_untimed(struct wal *w, const char *name, bool create, int *fd,
+                                  struct rfs_err *err);
+[[nodiscard]] int io_read(const struct wal *w, int fd, const char *name, void *p, size_t n,
+                          uint64_t offset, struct rfs_err *err);
+[[nodiscard]] int io_write(struct wal *w, int fd, const char *name, const void *p, size_t n,
+                           uint64_t offset, struct rfs_err *err);
 bool io_try_allocate(struct wal *w, int fd, uint64_t size);
 void io_start_writeback(struct wal *w, int fd, uint64_t offset, uint64_t n);
-int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err);
-int io_check(struct wal *w, int fd);
-int io_size(const struct wal *w, int fd, const char *name, uint64_t *size, struct rfs_err *err);
-int io_rename(struct wal *w, const char *from, const char *to, struct rfs_err *err);
-int io_unlink(struct wal *w, const char *name, struct rfs_err *err);
-int io_sync_dir(struct wal *w, struct rfs_err *err);
+[[nodiscard]] int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err);
+[[nodiscard]] int io_check(struct wal *w, int fd);
+[[nodiscard]] int io_size(const struct wal *w, int fd, const char *name, uint64_t *size,
+                          struct rfs_err *err);
+[[nodiscard]] int io_rename(struct wal *w, const char *from, const char *to, struct rfs_err *err);
+[[nodiscard]] int io_unlink(struct wal *w, const char *name, struct rfs_err *err);
+[[nodiscard]] int io_sync_dir(struct wal *w, struct rfs_err *err);
 void io_close(struct wal *w, int *fd); /* sets it to -1 */
 /* Write and sync both copies of the hard state, which also says how far the log is on disk. */
-int state_write(struct wal *w, struct rfs_err *err);
+[[nodiscard]] int state_write(struct wal *w, struct rfs_err *err);
 
 /* ---- dir.c: the directory, its identity, and the hard state ---- */
 
@@ -203,10 +206,11 @@ struct wal_listing {
 	size_t n_seqs, seqs_cap;
 };
 
-int dir_list(struct wal *w, struct wal_listing *out, struct rfs_err *err);
-int dir_make(struct wal *w, const struct wal_listing *l, struct rfs_err *err);
-int identity_read(struct wal *w, const struct wal_identity *want, struct rfs_err *err);
-int state_read(struct wal *w, struct wal_recovered *rec, struct rfs_err *err);
+[[nodiscard]] int dir_list(struct wal *w, struct wal_listing *out, struct rfs_err *err);
+[[nodiscard]] int dir_make(struct wal *w, const struct wal_listing *l, struct rfs_err *err);
+[[nodiscard]] int identity_read(struct wal *w, const struct wal_identity *want,
+                                struct rfs_err *err);
+[[nodiscard]] int state_read(struct wal *w, struct wal_recovered *rec, struct rfs_err *err);
 
 /* ---- segment.c: creating segments ---- */
 
@@ -214,10 +218,11 @@ struct segment *segment_new(uint64_t seq, uint64_t size, struct raft_pos base);
 void segment_free(struct wal *w, struct segment *s);
 /* Reserve disk space for the first `upto` bytes of log.tmp. They read as zeros. On error,
  * log.tmp is removed. */
-int spare_fill(struct wal *w, uint64_t upto, struct rfs_err *err);
+[[nodiscard]] int spare_fill(struct wal *w, uint64_t upto, struct rfs_err *err);
 void spare_drop(struct wal *w);
 /* Create the file of segment `s`. If the disk has no room, the call can be repeated. */
-int segment_make(struct wal *w, struct segment *s, uint32_t link, struct rfs_err *err);
+[[nodiscard]] int segment_make(struct wal *w, struct segment *s, uint32_t link,
+                               struct rfs_err *err);
 /* Put an entry into the table in memory, and remove all later entries from the table. Its record is
  * at `offset` in the newest segment, and in `chunk` unless that is NULL. */
 void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk);
@@ -228,13 +233,13 @@ void probe_disk(struct wal *w, enum wal_probe kind);
 
 /* ---- recover.c ---- */
 
-int wal_recover(struct wal *w, const struct wal_listing *l, struct wal_recovered *rec,
-                struct rfs_err *err);
+[[nodiscard]] int wal_recover(struct wal *w, const struct wal_listing *l, struct wal_recovered *rec,
+                              struct rfs_err *err);
 
 /* ---- repair.c ---- */
 
 /* Carry out w->repair, and free it. If the disk has no room, the call can be repeated. */
-int wal_repair_run(struct wal *w, struct rfs_err *err);
+[[nodiscard]] int wal_repair_run(struct wal *w, struct rfs_err *err);
 void wal_repair_free(struct wal *w);
 
 /* ---- wal.c ---- */

@@ -15,6 +15,6 @@ struct fitness_group {
 /* Check that node `id` has a health report in `group`, has no disk or data fault, and has a reliable link to every
  * other healthy node in `group`. Otherwise returns -EAGAIN with a message such as "has a full disk". The caller must
  * put the node's name in front of that message. */
-int fitness_check(const struct fitness_group *group, raft_id id, struct rfs_err *err);
+[[nodiscard]] int fitness_check(const struct fitness_group *group, raft_id id, struct rfs_err *err);
 
 #endif

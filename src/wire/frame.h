@@ -70,7 +70,8 @@ struct frame {
  *   1: *f is a complete frame of *used bytes;
  *   0: more bytes are needed; *used is the frame's total size, or 0 if not known yet;
  *   negative: RFS_EPROTO or RFS_ECORRUPT. */
-int frame_parse(const uint8_t *p, size_t n, struct frame *f, size_t *used, struct rfs_err *err);
+[[nodiscard]] int frame_parse(const uint8_t *p, size_t n, struct frame *f, size_t *used,
+                              struct rfs_err *err);
 /* The frame at `p`, which this process has made. Checks nothing. */
 struct frame frame_at(const uint8_t *p);
 

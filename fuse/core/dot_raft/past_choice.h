@@ -9,7 +9,8 @@
 
 /* Parse `text` as a time, a log index or the name of a snapshot. `out` borrows `text`. Returns -ENOENT if it is none of
  * these. */
-int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct rfs_err *err);
+[[nodiscard]] int past_choice_parse(const char *text, int64_t now_ns, struct when *out,
+                                    struct rfs_err *err);
 
 /* Decode `res`, the cluster's answer to when_find_op(), into *found. The result is one of these:
  *
@@ -19,8 +20,8 @@ int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct
  *
  * RFS_EPROTO and any other error in `res` are returned without a message in `err`. If res->err is RFS_ENOTKEPT, the
  * caller gets the message by sending FS_OP_PAST_LIST, and passing the result to past_choice_explain(). */
-int past_choice_take(const struct when *w, const struct fs_result *res, struct past_point *found,
-                     struct rfs_err *err);
+[[nodiscard]] int past_choice_take(const struct when *w, const struct fs_result *res,
+                                   struct past_point *found, struct rfs_err *err);
 
 /* Write into `err` why the history does not reach back to the wanted time. `list` is the result of FS_OP_PAST_LIST. */
 void past_choice_explain(const struct fs_result *list, struct rfs_err *err);

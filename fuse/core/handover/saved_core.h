@@ -18,7 +18,7 @@ bool saved_core_predates_1_3(const void *state, size_t n);
  *
  * Returns RFS_ECORRUPT if the state is invalid, RFS_EVERSION if it has a record of a later release, and -EBUSY if the
  * client already has a session. After an error the client is unchanged, and the caller must call mount_free(). */
-int saved_core_load(struct mount *m, const void *state, size_t n, struct reader *requests,
-                    struct rfs_err *err);
+[[nodiscard]] int saved_core_load(struct mount *m, const void *state, size_t n,
+                                  struct reader *requests, struct rfs_err *err);
 
 #endif

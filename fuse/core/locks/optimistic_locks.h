@@ -39,8 +39,8 @@ const struct optimistic_lock *optimistic_find(const struct inode *i, const struc
 
 /* Grant the LOCK `op` to thread `tid`, and tie it to the version of the file in `file`. `file` is the result of a
  * GETATTR, or of a READ at offset 0. Returns -ENOLCK if the inode has too many locks. */
-int optimistic_add(struct mount *m, struct file *f, pid_t tid, const struct fs_op *op,
-                   const struct fs_result *file);
+[[nodiscard]] int optimistic_add(struct mount *m, struct file *f, pid_t tid, const struct fs_op *op,
+                                 const struct fs_result *file);
 /* After a handover: add a lock that the previous raftfs process has granted. It becomes the oldest lock
  * of its inode. */
 void optimistic_restore(struct mount *m, const struct optimistic_lock *saved, struct fs_str copy);

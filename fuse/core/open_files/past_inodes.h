@@ -47,7 +47,8 @@ bool past_is_top(const struct mount *m, uint64_t ino);
  *
  * Returns -EROFS if `op` is a change or concerns locks, -EACCES if the user may not use .raft/history, and -ESTALE if
  * the inode is unknown. */
-int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op, uint64_t *base);
+[[nodiscard]] int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op,
+                                  uint64_t *base);
 /* Prepare the attributes of a file in the history for the kernel: convert the inode number, and remove
  * the set-id bits and the device number. */
 void past_convert_attr(uint64_t base, struct fs_attr *attr);

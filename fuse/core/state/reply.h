@@ -25,6 +25,6 @@ void reply_stat(struct stat *st, const struct view *v, const struct fs_attr *a);
 void reply_entry(struct fuse_entry_param *e, const struct view *v, const struct fs_attr *a);
 
 /* Fill `op` from `st` and `to_set` (flags FUSE_SET_ATTR_*). -EINVAL: the size is negative. */
-int reply_setattr_op(struct fs_op *op, const struct stat *st, int to_set);
+[[nodiscard]] int reply_setattr_op(struct fs_op *op, const struct stat *st, int to_set);
 
 #endif

@@ -11,20 +11,20 @@
 #include "fuse_api.h"
 
 /* `errnum` is a positive errno, or 0 for a success that has no data. */
-int send_reply_err(fuse_req_t req, int errnum);
-int send_reply_buf(fuse_req_t req, const char *bytes, size_t size);
-int send_reply_readlink(fuse_req_t req, const char *target);
-int send_reply_entry(fuse_req_t req, const struct fuse_entry_param *e);
-int send_reply_attr(fuse_req_t req, const struct stat *st, double timeout_s);
+[[nodiscard]] int send_reply_err(fuse_req_t req, int errnum);
+[[nodiscard]] int send_reply_buf(fuse_req_t req, const char *bytes, size_t size);
+[[nodiscard]] int send_reply_readlink(fuse_req_t req, const char *target);
+[[nodiscard]] int send_reply_entry(fuse_req_t req, const struct fuse_entry_param *e);
+[[nodiscard]] int send_reply_attr(fuse_req_t req, const struct stat *st, double timeout_s);
 /* These two use only fh, direct_io, keep_cache and noflush of `fi`. */
-int send_reply_open(fuse_req_t req, const struct fuse_file_info *fi);
-int send_reply_create(fuse_req_t req, const struct fuse_entry_param *e,
-                      const struct fuse_file_info *fi);
+[[nodiscard]] int send_reply_open(fuse_req_t req, const struct fuse_file_info *fi);
+[[nodiscard]] int send_reply_create(fuse_req_t req, const struct fuse_entry_param *e,
+                                    const struct fuse_file_info *fi);
 /* Also answers copy_file_range(2). `count` is at most UINT32_MAX. */
-int send_reply_write(fuse_req_t req, size_t count);
-int send_reply_statfs(fuse_req_t req, const struct statvfs *st);
-int send_reply_xattr(fuse_req_t req, size_t size);
-int send_reply_lock(fuse_req_t req, const struct flock *lock);
-int send_reply_lseek(fuse_req_t req, off_t offset);
+[[nodiscard]] int send_reply_write(fuse_req_t req, size_t count);
+[[nodiscard]] int send_reply_statfs(fuse_req_t req, const struct statvfs *st);
+[[nodiscard]] int send_reply_xattr(fuse_req_t req, size_t size);
+[[nodiscard]] int send_reply_lock(fuse_req_t req, const struct flock *lock);
+[[nodiscard]] int send_reply_lseek(fuse_req_t req, off_t offset);
 
 #endif

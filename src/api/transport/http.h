@@ -8,7 +8,7 @@ void api_http_stop(struct api *a); /* after all connections are closed */
 
 /* Create a socket pair for the connection `conn_id`, and serve HTTP on one end. Returns the other
  * end, which the caller closes, or -errno. */
-int api_http_connect(struct api *a, uint64_t conn_id);
+[[nodiscard]] int api_http_connect(struct api *a, uint64_t conn_id);
 /* Let libmicrohttpd process its sockets. Returns false if it needs more time. */
 bool api_http_work(struct api *a);
 

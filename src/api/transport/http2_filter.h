@@ -34,7 +34,7 @@ struct http2_filter {
 /* Filter `n` bytes of input, and pass them to `session`. The input may be split anywhere. Returns 0, or an nghttp2
  * error after which the connection must end. The error is NGHTTP2_ERR_FLOODED if the client has canceled too many
  * streams, whether they were open or not. */
-int http2_filter_receive(struct http2_filter *f, nghttp2_session *session, const uint8_t *p,
-                         size_t n, uint64_t now_ms);
+[[nodiscard]] int http2_filter_receive(struct http2_filter *f, nghttp2_session *session,
+                                       const uint8_t *p, size_t n, uint64_t now_ms);
 
 #endif

@@ -29,9 +29,10 @@ bool grpc_parse_timeout(const char *value, uint64_t *ms);
 
 /* Submit the headers of the answer of `x` to nghttp2. `body` is NULL if the answer has no body. Returns 0, or an
  * nghttp2 error. */
-int http2_submit_head(nghttp2_session *session, int32_t stream_id, const struct exchange *x,
-                      const nghttp2_data_provider *body);
+[[nodiscard]] int http2_submit_head(nghttp2_session *session, int32_t stream_id,
+                                    const struct exchange *x, const nghttp2_data_provider *body);
 /* Submit the trailers with the status that ends a gRPC answer. Returns 0, or an nghttp2 error. */
-int http2_submit_trailers(nghttp2_session *session, int32_t stream_id, const struct exchange *x);
+[[nodiscard]] int http2_submit_trailers(nghttp2_session *session, int32_t stream_id,
+                                        const struct exchange *x);
 
 #endif

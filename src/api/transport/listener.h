@@ -5,7 +5,8 @@
 #include "../exchange/api_priv.h"
 
 /* Listen on api_host and api_port. Errors: those of listen_open(). */
-int api_listener_open_tcp(struct api_listener **out, struct api *a, struct rfs_err *err);
+[[nodiscard]] int api_listener_open_tcp(struct api_listener **out, struct api *a,
+                                        struct rfs_err *err);
 /* Listen on the Unix socket in the data directory. On an error, this function only logs a warning
  * and returns NULL, because a node must also start on a full disk. */
 struct api_listener *api_listener_open_local(struct api *a);

@@ -28,7 +28,8 @@ struct host_addresses {
 struct lookup *lookup_begin(const char *host);
 /* Get the addresses that the lookup has found; there is at least one. Errors: -EINPROGRESS, without a message: the
  * lookup has not finished, so call again later; -EHOSTUNREACH, with the resolver's message. */
-int lookup_result(const struct lookup *l, struct host_addresses *out, struct rfs_err *err);
+[[nodiscard]] int lookup_result(const struct lookup *l, struct host_addresses *out,
+                                struct rfs_err *err);
 /* Free `l`, whether the lookup has finished or not. `l` may be NULL. */
 void lookup_end(struct lookup *l);
 

@@ -13,6 +13,7 @@ typedef int (*probe_fn)(const void *subject, void *result);
 /* Call `probe` in a child process, and wait up to `timeout_ms` for it. The `size` bytes of `result` are copied to the
  * child and back. Returns the result of `probe`, or -ETIMEDOUT. After a timeout, `result` contains what `probe` has
  * written so far. */
-int probe_run(const void *subject, void *result, size_t size, uint64_t timeout_ms, probe_fn probe);
+[[nodiscard]] int probe_run(const void *subject, void *result, size_t size, uint64_t timeout_ms,
+                            probe_fn probe);
 
 #endif

@@ -29,6 +29,6 @@ bool service_manager_store(const char *name, int fd);
 void service_manager_discard(const char *name);
 /* Returns the descriptor that the manager has passed to this process under `name`, or -1. The
  * caller owns it. Call this at most once for a name. */
-int service_manager_inherit(const char *name);
+[[nodiscard]] int service_manager_inherit(const char *name);
 
 #endif

@@ -29,14 +29,14 @@ pid_t subprocess_fork(int death_signal);
  * socket, as its standard input. The parent gets the other end in *channel, and must close it. */
 pid_t subprocess_fork_helper(int *channel);
 /* Replace this process with another program. On failure, sets errno and returns -errno. */
-int subprocess_exec(const char *path, char *const argv[], char *const env[]);
+[[nodiscard]] int subprocess_exec(const char *path, char *const argv[], char *const env[]);
 
 bool subprocess_is_in_path(const char *program);
 
 /* Convert a status of waitpid(2) as a shell does: to the exit code, or 128 plus the signal. */
-int subprocess_exit_code(int status);
+[[nodiscard]] int subprocess_exit_code(int status);
 /* Wait until the child exits, and return its subprocess_exit_code(), or -errno. A negative `pid` is returned
  * unchanged. */
-int subprocess_wait(pid_t pid);
+[[nodiscard]] int subprocess_wait(pid_t pid);
 
 #endif

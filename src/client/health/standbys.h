@@ -27,7 +27,7 @@ bool standbys_put_late(const struct survey *s, struct buf *out);
 /* Check whether the standby `id` could work as a voter: it needs a healthy disk, intact data, and reliable links to the
  * other standbys (wire/fitness.h). If it could not, returns -EAGAIN. The error message has no subject, so the caller
  * must put the node's name before it. */
-int standbys_check_fitness(const struct view *v, raft_id id, struct rfs_err *err);
+[[nodiscard]] int standbys_check_fitness(const struct view *v, raft_id id, struct rfs_err *err);
 /* Append a warning if a standby seems healthy, but fails standbys_check_fitness(). This is a warning_fn
  * (warnings.h). */
 bool standbys_put_unfit(const struct survey *s, struct buf *out);

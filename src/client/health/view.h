@@ -102,7 +102,7 @@ const struct wire_status *view_members(const struct survey *s);
 enum node_health view_health_of(const struct survey *s, raft_id id);
 /* Returns the I/O error of the disk of node `id`, or 0. If that node does not respond, returns the last error that it
  * reported to another node. */
-int view_disk_error(const struct survey *s, raft_id id);
+[[nodiscard]] int view_disk_error(const struct survey *s, raft_id id);
 bool view_node_runs(const struct survey *s, raft_id id);
 bool view_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVERGED */
 /* Whether the node is waiting for the data of another node on which `raftctl recover` was run. While it waits, the node

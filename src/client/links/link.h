@@ -109,7 +109,7 @@ struct link *link_learn(struct links *ls, raft_id id, const char *address);
 struct link *link_find(const struct links *ls, raft_id id, const char *host, uint16_t port);
 /* Returns the link that uses `conn`, or NULL. */
 struct link *link_of_conn(struct links *ls, const struct client_conn *conn);
-int links_refused(const struct links *ls); /* computes client_info.refused */
+[[nodiscard]] int links_refused(const struct links *ls); /* computes client_info.refused */
 
 static inline bool link_is_forwarded(const struct link *l)
 {
@@ -173,7 +173,7 @@ struct wire_link links_find_worst(const struct links *ls);
 /* Measure the quality of all links, unless that was just done. Call this before checking timeouts. */
 void links_sample(struct links *ls);
 /* Reconnect if the next attempt is due. Returns an error if the link must be closed. */
-int link_work(struct link *l, struct rfs_err *err);
+[[nodiscard]] int link_work(struct link *l, struct rfs_err *err);
 uint64_t links_due(const struct links *ls);
 
 #endif

@@ -37,22 +37,23 @@ struct enroll_opts {
  * cluster has chosen; me->name is set for nodes, too. A node is no member yet: WIRE_ADMIN_ADD must
  * follow within a day. After an error, the new key stays in `dir` only if the cluster may have
  * bound the token to it, because a second attempt then needs this key. */
-int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs_err *err);
+[[nodiscard]] int enroll_join(const struct enroll_opts *opts, struct cert_name *me,
+                              struct rfs_err *err);
 
 /* Read `me` again, from the files that enroll_join() has written in `dir`. */
-int enroll_read_name(const char *dir, struct cert_name *me, struct rfs_err *err);
+[[nodiscard]] int enroll_read_name(const char *dir, struct cert_name *me, struct rfs_err *err);
 
 /* Like enroll_join(), but for a private key in memory, and without any file; opts->dir is not used.
  * After success, the caller frees `r` with roster_free(). */
-int enroll_key(const struct enroll_opts *opts, const char *key_pem, char cert[ROSTER_PEM_BYTES],
-               struct roster *r, struct rfs_err *err);
+[[nodiscard]] int enroll_key(const struct enroll_opts *opts, const char *key_pem,
+                             char cert[ROSTER_PEM_BYTES], struct roster *r, struct rfs_err *err);
 
 /* Undo enroll_join(), so that the token can be used again. If the host's node is a learner, the
  * cluster removes the node, too. -EBUSY: the node already votes. Deletes no file. */
-int enroll_undo(const struct enroll_opts *opts, struct rfs_err *err);
+[[nodiscard]] int enroll_undo(const struct enroll_opts *opts, struct rfs_err *err);
 
 /* Remove this host, which runs no node, from the roster. Deletes no file. (A host with a node
  * leaves with WIRE_ADMIN_REMOVE.) */
-int enroll_leave(const struct config *cfg, uint64_t timeout_ms, struct rfs_err *err);
+[[nodiscard]] int enroll_leave(const struct config *cfg, uint64_t timeout_ms, struct rfs_err *err);
 
 #endif

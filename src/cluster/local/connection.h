@@ -53,7 +53,8 @@ struct connection *connection_of(const struct cluster *cluster);
 
 /* Find the cluster, and create a client, which starts to connect. `to` is only read during the call. Errors:
  * RFS_ECONFIG, and -errno for a file that cannot be read. */
-int connection_open(struct connection *c, const struct connection_target *to, struct rfs_err *err);
+[[nodiscard]] int connection_open(struct connection *c, const struct connection_target *to,
+                                  struct rfs_err *err);
 bool connection_is_open(const struct connection *c);
 void connection_close(struct connection *c); /* does nothing if it is closed */
 /* Whether a closed connection has left a lookup of a host name running. exit(3) would wait for it, so use _exit(2). */
@@ -61,11 +62,12 @@ bool connection_left_lookup(void);
 
 /* Run the event loop, if there is one, until an event such as an answer arrives or `fd` is readable, at most `ms`
  * milliseconds. Returns what poll(2) reports about `fd`. */
-int connection_poll(struct connection *c, int fd, int ms);
+[[nodiscard]] int connection_poll(struct connection *c, int fd, int ms);
 /* Wait until `fd` is readable, and read at most `n` bytes. Returns their number, 0 at the end, -EINTR after Ctrl-C, or
  * another -errno. The event loop runs meanwhile, so that the session stays alive. */
 ssize_t connection_read(struct connection *c, int fd, void *to, size_t n);
 /* Append the rest of `fd` to `text`; a NUL follows it. Errors: -EFBIG, and those of connection_read(). */
-int connection_read_text(struct connection *c, int fd, size_t bytes_max, struct buf *text);
+[[nodiscard]] int connection_read_text(struct connection *c, int fd, size_t bytes_max,
+                                       struct buf *text);
 
 #endif

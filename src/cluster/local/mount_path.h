@@ -38,7 +38,7 @@ bool mount_path_begin(struct mount_path *p, struct cluster *c, const char *text)
  *
  * Returns -EINVAL, with a message in `err`, if the path names no key of this cluster. Errors of cluster_wait() are returned
  * without a message. */
-int mount_path_finish(struct mount_path *p, struct rfs_err *err);
+[[nodiscard]] int mount_path_finish(struct mount_path *p, struct rfs_err *err);
 /* Find out whether the path is in a directory where raftfs should be mounted, according to /etc/fstab or to the host's
  * setup by `raftctl init` or `join`. Call this after mount_path_begin() has returned false. Returns the length of that
  * directory in p->path, or 0. */

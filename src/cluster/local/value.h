@@ -14,23 +14,23 @@ struct cluster_value {
 
 /* Read the value of a key. Errors: those that a client_cb can get, -EISDIR, and -EAGAIN if the value kept changing
  * during the read. `err` is set only for local errors, such as a full disk. */
-int cluster_value_get(struct cluster *c, const char *key, struct cluster_value *v,
-                      struct rfs_err *err);
+[[nodiscard]] int cluster_value_get(struct cluster *c, const char *key, struct cluster_value *v,
+                                    struct rfs_err *err);
 /* Like cluster_value_get(), for the file `name` in the directory with the inode `dir`. This works even if the whole path
  * would be too long for a key. */
-int cluster_value_get_at(struct cluster *c, uint64_t dir, const char *name, struct cluster_value *v,
-                         struct rfs_err *err);
+[[nodiscard]] int cluster_value_get_at(struct cluster *c, uint64_t dir, const char *name,
+                                       struct cluster_value *v, struct rfs_err *err);
 /* Like cluster_value_get(), but continues from the reply to an FS_OP_GET that the caller has sent in `get`. Takes ownership
  * of get->data. */
-int cluster_value_finish(struct cluster *c, struct cluster_call *get, struct cluster_value *v,
-                         struct rfs_err *err);
+[[nodiscard]] int cluster_value_finish(struct cluster *c, struct cluster_call *get,
+                                       struct cluster_value *v, struct rfs_err *err);
 /* Whether the error of a read means that the file or its directory was removed or replaced meanwhile. */
 bool cluster_is_gone(const struct cluster *c, int rc);
 /* Load the whole value into memory. */
-int cluster_value_load(struct cluster_value *v, struct rfs_err *err);
+[[nodiscard]] int cluster_value_load(struct cluster_value *v, struct rfs_err *err);
 /* Write a value to a file. *write_errno is set if that file has refused it. */
-int cluster_value_write(const struct cluster_value *v, FILE *to, int *write_errno,
-                        struct rfs_err *err);
+[[nodiscard]] int cluster_value_write(const struct cluster_value *v, FILE *to, int *write_errno,
+                                      struct rfs_err *err);
 void cluster_value_free(struct cluster_value *v);
 
 /* The permissions and owner that FS_OP_PUT and FS_OP_TXN give to files. If the struct is all zero, the defaults
@@ -61,6 +61,6 @@ int cluster_value_write_fd(struct cluster *c, uint64_t ino, uint64_t at, int fd,
 /* Create a file without a name in $TMPDIR or /tmp. On failure, returns NULL and sets errno. */
 FILE *value_temporary_file(void);
 /* Put `n` bytes into an anonymous in-memory file. Returns a descriptor positioned at offset 0, or -errno. */
-int value_memory_file(const void *p, size_t n);
+[[nodiscard]] int value_memory_file(const void *p, size_t n);
 
 #endif

@@ -70,13 +70,14 @@ struct destruction {
 
 /* The stages, in their order. Errors: those of cluster_wait(). */
 
-int destroy_find(struct destruction *f); /* finds the files to destroy, and changes nothing */
+/* Finds the files to destroy, and changes nothing. */
+[[nodiscard]] int destroy_find(struct destruction *f);
 /* Returns whether the key names a directory, although is_recursive is not set. */
 bool destroy_needs_recursion(const struct destruction *f);
 /* Warn of each symbolic link at or below the key whose target may be elsewhere, and therefore keeps its values. */
 int destroy_warn_of_links(struct destruction *f);
 bool destroy_has_found_nothing(const struct destruction *f);
-int destroy_execute(struct destruction *f);
+[[nodiscard]] int destroy_execute(struct destruction *f);
 /* Wait at most `wait_ms` until every node has scrubbed its disk, and fill f->nodes. Does not wait for a node that has
  * been silent for the cluster's timeout. */
 void destroy_await_scrubs(struct destruction *f, uint64_t wait_ms);

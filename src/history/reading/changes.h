@@ -43,14 +43,15 @@ struct history_points {
 
 /* Read one page of consecutive history points, going backwards from the log index `newest`. Errors: those of
  * cluster_wait(). */
-int history_read_points(struct cluster *cluster, uint64_t newest, struct history_points *out);
+[[nodiscard]] int history_read_points(struct cluster *cluster, uint64_t newest,
+                                      struct history_points *out);
 /* Like history_read_points(), but the nodes may omit the points at which the job or command `source` changed nothing.
  * out->listed says which points the result contains. */
 int history_read_points_of(struct cluster *cluster, struct past_source source, uint64_t newest,
                            struct history_points *out);
 void history_read_points_ahead(struct cluster *cluster, struct past_source source, uint64_t newest);
 /* Read the points that are named snapshots. Errors: those of cluster_wait(). */
-int history_read_snapshots(struct cluster *cluster, struct history_points *out);
+[[nodiscard]] int history_read_snapshots(struct cluster *cluster, struct history_points *out);
 struct history_step history_step_of(const struct past_point *from, const struct past_point *to);
 
 /* Called for each change. `c` is valid only during the call. The callback may send other operations. If it returns a
@@ -59,19 +60,19 @@ typedef int history_change_cb(const struct past_change *c, void *ctx);
 
 /* Call `cb` for each name that differs between the history points q->from and q->to. The order is arbitrary, and a name
  * may be reported twice. Errors: those of cluster_wait(). */
-int history_read_changes(struct cluster *cluster, const struct history_query *q,
-                         history_change_cb *cb, void *ctx);
+[[nodiscard]] int history_read_changes(struct cluster *cluster, const struct history_query *q,
+                                       history_change_cb *cb, void *ctx);
 
 /* Like history_read_changes(), but compares each history point with the next one, so that intermediate versions show
  * up. The newest pair of points comes first. Covers the changes after the log index q->from and up to q->to. */
-int history_read_steps(struct cluster *cluster, const struct history_query *q,
-                       history_change_cb *cb, void *ctx);
+[[nodiscard]] int history_read_steps(struct cluster *cluster, const struct history_query *q,
+                                     history_change_cb *cb, void *ctx);
 
 /* Like history_read_steps(), but also reports the commands whose version of a file was overwritten before the history
  * had kept it (src/store/past/covered.h). Each such command arrives as a past_change without files, just before the
  * change that overwrote it. */
-int history_read_covered(struct cluster *cluster, const struct history_query *q,
-                         history_change_cb *cb, void *ctx);
+[[nodiscard]] int history_read_covered(struct cluster *cluster, const struct history_query *q,
+                                       history_change_cb *cb, void *ctx);
 
 /* Prefetch: send the first requests of the function with the same name, without waiting for the replies (see
  * cluster_send_ahead()). */
@@ -81,7 +82,7 @@ void history_read_covered_ahead(struct cluster *cluster, const struct history_qu
 
 /* Call `cb` for each group of changes (what one user command has done), the newest first. Covers the changes after the
  * log index q->from and up to q->to. Errors: those of cluster_wait(). */
-int history_read_groups(struct cluster *cluster, const struct history_query *q,
-                        history_group_cb *cb, void *ctx);
+[[nodiscard]] int history_read_groups(struct cluster *cluster, const struct history_query *q,
+                                      history_group_cb *cb, void *ctx);
 
 #endif

@@ -29,21 +29,23 @@ struct history_found {
 void history_found_set(struct history_found *found, const struct history_group *g);
 void history_found_free(struct history_found *found);
 
-int history_find_newest(struct cluster *cluster, const struct history_query *q,
-                        struct history_found *found, struct failure *f);
+[[nodiscard]] int history_find_newest(struct cluster *cluster, const struct history_query *q,
+                                      struct history_found *found, struct failure *f);
 /* Find all changes of the command that made the change with this log index. */
-int history_find_number(struct cluster *cluster, struct history_spans *spans, uint64_t index,
-                        struct history_found *found, struct failure *f);
+[[nodiscard]] int history_find_number(struct cluster *cluster, struct history_spans *spans,
+                                      uint64_t index, struct history_found *found,
+                                      struct failure *f);
 /* Find the changes at and below `key` of the command that made `change`. The search extends about `reach_ns` before and
  * after that change. change->job must not be 0. */
-int history_find_command(struct cluster *cluster, struct history_spans *spans,
-                         const struct past_stamp *change, const char *key, int64_t reach_ns,
-                         struct history_found *found, struct failure *f);
+[[nodiscard]] int history_find_command(struct cluster *cluster, struct history_spans *spans,
+                                       const struct past_stamp *change, const char *key,
+                                       int64_t reach_ns, struct history_found *found,
+                                       struct failure *f);
 /* Collect in `found` the changes of all commands that `choice` lists. Only changes at or below `key` and within the
  * period `span` are included. */
-int history_find_choice(struct cluster *cluster, const struct history_choice *choice,
-                        const struct history_span *span, const char *key,
-                        struct history_found *found, struct failure *f);
+[[nodiscard]] int history_find_choice(struct cluster *cluster, const struct history_choice *choice,
+                                      const struct history_span *span, const char *key,
+                                      struct history_found *found, struct failure *f);
 /* Returns the line for `path` in `found`, or NULL if there is none. */
 struct history_line *history_found_line(const struct history_found *found, const char *path);
 

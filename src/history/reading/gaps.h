@@ -22,8 +22,8 @@ bool history_is_vanishing(const struct fs_attr *before, const struct fs_attr *af
 /* An undo of `found` needs old versions of the files at or below `key`. Find the oldest such version that is missing
  * from the history, and store it in `gap`. `is_job` says that `found` is a whole job (a script or terminal) instead of
  * one command. Errors: those of cluster_wait(). */
-int history_find_gap(struct cluster *cluster, const struct history_found *found, bool is_job,
-                     const char *key, struct history_gap *gap);
+[[nodiscard]] int history_find_gap(struct cluster *cluster, const struct history_found *found,
+                                   bool is_job, const char *key, struct history_gap *gap);
 /* Prefetch: send the first request of history_find_gap() without waiting for the reply (see cluster_send_ahead()). */
 void history_find_gap_ahead(struct cluster *cluster, const struct history_found *found,
                             const char *key);
@@ -33,8 +33,9 @@ enum history_loss { HISTORY_LOSS_NONE, HISTORY_LOSS_POSSIBLE, HISTORY_LOSS_CERTA
 
 /* Find out whether some changes of the command or job `found` are missing from the history. Errors: those of
  * cluster_wait(). */
-int history_find_loss(struct cluster *cluster, const struct past_status *history,
-                      const struct history_found *found, bool is_job, enum history_loss *loss);
+[[nodiscard]] int history_find_loss(struct cluster *cluster, const struct past_status *history,
+                                    const struct history_found *found, bool is_job,
+                                    enum history_loss *loss);
 void history_find_loss_ahead(struct cluster *cluster, const struct past_status *history,
                              const struct history_found *found);
 

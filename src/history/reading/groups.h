@@ -96,10 +96,10 @@ typedef bool history_probe_cb(const struct past_stamp *stamp, uint64_t index, vo
 void history_grouper_set_probe(struct history_grouper *g, history_probe_cb *probe, void *ctx);
 /* Add a change from history_read_steps(), and call `cb` for each group that is complete by now. Changes must be added
  * in the order of history_read_steps(), which goes backwards in time. */
-int history_grouper_add(struct history_grouper *g, const struct past_change *c,
-                        const struct history_step *step);
+[[nodiscard]] int history_grouper_add(struct history_grouper *g, const struct past_change *c,
+                                      const struct history_step *step);
 /* Report the remaining groups. Call this after adding the oldest change. */
-int history_grouper_flush(struct history_grouper *g);
+[[nodiscard]] int history_grouper_flush(struct history_grouper *g);
 void history_grouper_free(struct history_grouper *g);
 
 #endif

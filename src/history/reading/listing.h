@@ -20,8 +20,8 @@ void history_listing_add(struct history_listing *l, const struct history_line *l
 /* Add the names inside each listed directory that was created, removed or replaced. Then sort the list, and remove
  * repeated paths. Returns -E2BIG if the list would get more than `most` lines, without reading large directories to
  * their end. Other errors are those of cluster_wait(). `dialog` gets a warning for each directory that was not kept. */
-int history_listing_expand(struct cluster *cluster, struct history_listing *l, size_t most,
-                           const struct dialog *dialog);
+[[nodiscard]] int history_listing_expand(struct cluster *cluster, struct history_listing *l,
+                                         size_t most, const struct dialog *dialog);
 void history_listing_free(struct history_listing *l);
 
 /* Returns the attributes of the line's file after the change, or before it if the file was removed. */
@@ -41,9 +41,9 @@ struct history_diff {
 
 /* Set d->from and d->to to the points before and after the key's last change up to d->to. Returns 1 if there is such a
  * change, 0, or an error of cluster_wait(). */
-int history_diff_last_change(struct history_diff *d);
+[[nodiscard]] int history_diff_last_change(struct history_diff *d);
 /* Fill d->listing, which the caller frees in any case. Errors: -ENOENT if the key exists at neither point, and those of
  * cluster_wait(). */
-int history_list_differences(struct history_diff *d);
+[[nodiscard]] int history_list_differences(struct history_diff *d);
 
 #endif

@@ -53,12 +53,12 @@ struct history_log {
 
 /* Set log->from and log->since_ns, or log->to. `since` may lie before the beginning of the history. Errors: those of
  * cluster_ask_point(). */
-int history_log_set_since(struct history_log *log, struct when since);
-int history_log_set_until(struct history_log *log, struct when until);
+[[nodiscard]] int history_log_set_since(struct history_log *log, struct when since);
+[[nodiscard]] int history_log_set_until(struct history_log *log, struct when until);
 /* Send the first requests of history_log_read() in advance (see cluster_send_ahead()). */
 void history_log_read_ahead(struct history_log *log);
 /* Pass the commands to the callbacks, the newest first. Errors: -ENOENT if the key exists neither now nor in the
  * history, those of the callbacks, and those of cluster_wait(). */
-int history_log_read(struct history_log *log);
+[[nodiscard]] int history_log_read(struct history_log *log);
 
 #endif

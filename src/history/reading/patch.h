@@ -27,7 +27,8 @@ struct history_patch {
  * contents are then read only if the attributes cannot decide that.
  *
  * Errors: those of cluster_wait(). `err` is set only for local errors. */
-int history_patch_make(struct cluster *cluster, const struct history_line *line, bool with_contents,
-                       const struct buf *after, struct history_patch *p, struct rfs_err *err);
+[[nodiscard]] int history_patch_make(struct cluster *cluster, const struct history_line *line,
+                                     bool with_contents, const struct buf *after,
+                                     struct history_patch *p, struct rfs_err *err);
 
 #endif

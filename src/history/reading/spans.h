@@ -31,11 +31,13 @@ void history_spans_free(struct history_spans *s);
 
 /* Find out which job and command made the change with this log index. out->job is 0 if there is no such change, or if
  * the history did not record its job. The strings in `out` must not be used. */
-int history_spans_find_change(struct history_spans *s, uint64_t index, struct past_stamp *out);
+[[nodiscard]] int history_spans_find_change(struct history_spans *s, uint64_t index,
+                                            struct past_stamp *out);
 /* Find the first and the last change of the command that made `change`. The search reaches about `back_ns` before that
  * change, and `ahead_ns` after it. change->job must not be 0. */
-int history_spans_find_command(struct history_spans *s, const struct past_stamp *change,
-                               int64_t back_ns, int64_t ahead_ns, struct history_span *out);
+[[nodiscard]] int history_spans_find_command(struct history_spans *s,
+                                             const struct past_stamp *change, int64_t back_ns,
+                                             int64_t ahead_ns, struct history_span *out);
 /* Prefetch what the coming calls of history_spans_find_command() will need, so that the requests go out in one batch.
  * `page` is a page of encoded struct past_change. Only the first `most` commands in it are prefetched. */
 void history_spans_expect(struct history_spans *s, struct reader page, size_t most);
@@ -43,13 +45,15 @@ void history_spans_expect(struct history_spans *s, struct reader page, size_t mo
  * Stores the commands in `choice`, and their period in `out`. The caller frees choice->commands.
  *
  * `command` is the period of the command that made `change`. */
-int history_spans_find_job(struct history_spans *s, const struct past_stamp *change,
-                           const struct history_span *command, struct history_choice *choice,
-                           struct history_span *out);
+[[nodiscard]] int history_spans_find_job(struct history_spans *s, const struct past_stamp *change,
+                                         const struct history_span *command,
+                                         struct history_choice *choice, struct history_span *out);
 /* Like history_spans_find_job(), but stops early and returns HISTORY_HAS_MANY if the job is large. The job is large if,
  * apart from the command that made `change`, it has several commands or many changes. */
-int history_spans_find_neighbours(struct history_spans *s, const struct past_stamp *change,
-                                  const struct history_span *command, struct history_choice *choice,
-                                  struct history_span *out);
+[[nodiscard]] int history_spans_find_neighbours(struct history_spans *s,
+                                                const struct past_stamp *change,
+                                                const struct history_span *command,
+                                                struct history_choice *choice,
+                                                struct history_span *out);
 
 #endif

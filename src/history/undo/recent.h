@@ -28,8 +28,8 @@ struct recent {
 
 /* Fill `out` with the most recent commands that changed `key` or a key below it. Call recent_free() even after a
  * failure. */
-int recent_read(struct cluster *cluster, const char *key, struct recent *out,
-                const struct dialog *dialog, struct failure *f);
+[[nodiscard]] int recent_read(struct cluster *cluster, const char *key, struct recent *out,
+                              const struct dialog *dialog, struct failure *f);
 void recent_free(struct recent *list);
 
 #endif

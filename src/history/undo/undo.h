@@ -111,22 +111,23 @@ struct undo {
 
 /* Initialize `u`, and read the history's status, the access rules and u->borders. Call undo_end() even after a
  * failure. */
-int undo_begin(struct undo *u, struct cluster *cluster, struct plan_user user,
-               struct undo_options options);
+[[nodiscard]] int undo_begin(struct undo *u, struct cluster *cluster, struct plan_user user,
+                             struct undo_options options);
 void undo_end(struct undo *u);
 
 /* ---- undo_find.c: set u->part; if there is no such change, u->part.n stays 0 ---- */
 
-int undo_find_number(struct undo *u, uint64_t number);
+[[nodiscard]] int undo_find_number(struct undo *u, uint64_t number);
 /* Look for an interrupted undo at or below `key`, so that repeating it continues it. If there is one, set u->number to
  * the command that it was undoing. Fails if other commands have changed something there since. */
-int undo_find_interrupted(struct undo *u, const char *key);
+[[nodiscard]] int undo_find_interrupted(struct undo *u, const char *key);
 /* Find the changes at or below `key` of the command that made the change `chosen`. If `chosen` is NULL, that is the
  * command u->number, or the last one that changed `key`. Borrows `key`. */
-int undo_find_at_key(struct undo *u, const char *key, const struct past_stamp *chosen);
+[[nodiscard]] int undo_find_at_key(struct undo *u, const char *key,
+                                   const struct past_stamp *chosen);
 /* Set u->is_of_job. The undo does not depend on it, so a failure only sets `f`. */
 void undo_find_neighbours(struct undo *u, struct failure *f);
-int undo_widen_to_job(struct undo *u);
+[[nodiscard]] int undo_widen_to_job(struct undo *u);
 
 /* ---- undo_request.c and revert.c: read the two trees ---- */
 
@@ -136,26 +137,28 @@ int undo_widen_to_job(struct undo *u);
  * others have made in it. A hard link that was made later shows the restored file too. If the directory of a restored
  * file has been removed since the command, the undo restores that directory too. Unlike a revert, an undo does not
  * restore the mtime of a directory that still exists. */
-int undo_read_changes(struct undo *u);
+[[nodiscard]] int undo_read_changes(struct undo *u);
 /* Read everything at or below `key`, as it is now and as it was at `point`. Borrows `key`. */
-int undo_read_point(struct undo *u, const char *key, uint64_t point);
+[[nodiscard]] int undo_read_point(struct undo *u, const char *key, uint64_t point);
 
 /* For a revert of `key` to the state before `command`: returns the log index of that state. */
 uint64_t undo_index_before(struct cluster *cluster, const char *key,
                            const struct history_found *command);
 /* Find a key at or below `key` that another command changed while `command` was running. Such a revert loses that
  * change, although `raftctl log` lists it as older. Returns 1 if there is one, 0, or an error of cluster_wait(). */
-int undo_find_overlap(struct cluster *cluster, const char *key, const struct history_found *command,
-                      char other[FS_PATH_BYTES_MAX + 1]);
+[[nodiscard]] int undo_find_overlap(struct cluster *cluster, const char *key,
+                                    const struct history_found *command,
+                                    char other[FS_PATH_BYTES_MAX + 1]);
 
 /* ---- undo_run.c ---- */
 
-int undo_plan(struct undo *u);   /* lists and checks the steps, and sets u->is_atomic */
-int undo_review(struct undo *u); /* shows the risks; the caller then calls plan_confirm() */
+[[nodiscard]] int undo_plan(struct undo *u); /* lists and checks the steps, and sets u->is_atomic */
+/* Shows the risks; the caller then calls plan_confirm(). */
+[[nodiscard]] int undo_review(struct undo *u);
 /* Lock the files. If the undo is not atomic, also make a snapshot. The caller ends with plan_unlock(), unless its
  * session ends anyway. */
-int undo_protect(struct undo *u);
-int undo_send(struct undo *u);
+[[nodiscard]] int undo_protect(struct undo *u);
+[[nodiscard]] int undo_send(struct undo *u);
 
 /* ---- undo_advice.c: what the user may want instead ---- */
 

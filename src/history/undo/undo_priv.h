@@ -63,7 +63,7 @@ struct tree_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
  * undo_add_key() for each such key that is at or below `key`. Returns the number of these keys. */
 size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point);
 /* List the directory `ino` as it was at the history point `point`. Returns 0 or -errno. */
-int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct dir_list *list);
+[[nodiscard]] int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct dir_list *list);
 /* Add the entries of each directory at and below `name` that passes `test`. Unless `compare` is NULL, it is then called
  * with the directory, and will list it at its `then_point`. */
 typedef bool undo_dir_test(const struct undo *u, const struct tree_name *dir);
@@ -85,7 +85,7 @@ void undo_skip(struct undo *u, const char *key, int why);
  * The undo covers one of these parts, and the warning names a log index of another. */
 int undo_warn_of_other_parts(struct undo *u);
 /* Set u->paused. A program that still runs, such as a shell, is left out: its pauses separate its commands. */
-int undo_find_paused(struct undo *u, const char *key, struct text_list *keys);
+[[nodiscard]] int undo_find_paused(struct undo *u, const char *key, struct text_list *keys);
 /* Warn if files that u->part has created now exist under other names. The present tree must be complete. */
 int undo_warn_of_moved_files(struct undo *u);
 
@@ -95,9 +95,9 @@ int undo_warn_of_moved_files(struct undo *u);
  * files. */
 void undo_match(struct undo *u);
 /* Call undo_match(), and check that the steps may be sent. */
-int undo_check(struct undo *u);
+[[nodiscard]] int undo_check(struct undo *u);
 /* Fail because `key` was changed in the meantime. */
-int undo_fail_changed(struct undo *u, const char *key);
+[[nodiscard]] int undo_fail_changed(struct undo *u, const char *key);
 
 /* ---- undo_touch.c ---- */
 
@@ -116,12 +116,12 @@ bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,
  * these changes.
  *
  * Only regular files get a new mtime. If the undo only moves a directory back, the files in it keep their mtime. */
-int undo_touch_files(struct undo *u);
+[[nodiscard]] int undo_touch_files(struct undo *u);
 
 /* ---- undo_staging.c ---- */
 
 /* Copy the large files of the remaining steps from the history into staged files, unless that is done. */
-int undo_stage_files(struct undo *u);
+[[nodiscard]] int undo_stage_files(struct undo *u);
 /* Free the staged files that no step has consumed. */
 void undo_unstage_files(struct undo *u);
 
@@ -142,6 +142,6 @@ uint64_t undo_find_unfinished(struct cluster *cluster, const char *key, bool *is
  * the job u->part made, so that they do not count as conflicts. u->undos gets one struct history_line for each change,
  * sorted by path and then from old to new. In each line, `from` is the history point before the job changed that
  * path. */
-int undo_find_earlier_undos(struct undo *u);
+[[nodiscard]] int undo_find_earlier_undos(struct undo *u);
 
 #endif

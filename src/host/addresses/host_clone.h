@@ -19,17 +19,17 @@ bool host_has_original(const struct host *h, const struct survey *s);
  * A host with a node is a clone if another machine runs the same node. It is also treated as a clone if its node last
  * exited for that reason, since the original may just be restarting. A host without a node is a clone if another
  * machine runs a mount with the same key. */
-int host_check_not_clone(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_check_not_clone(const struct host *h, struct rfs_err *err);
 
 /* Check that this host is not a clone of a running machine, and that it still has the address that its node listens on.
  * A host without a node always passes. */
-int host_check_unmoved(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_check_unmoved(const struct host *h, struct rfs_err *err);
 
 /* Ask the nodes, and fail with -EBUSY if this machine runs the node that the cluster really uses. That keeps `leave
  * --clone` from being run on the original. */
-int host_check_not_original(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_check_not_original(const struct host *h, struct rfs_err *err);
 
 /* Set `err` to -ENOTUNIQ, with the message that this host is a clone and what to do about it. Returns that code. */
-int host_refuse_clone(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_refuse_clone(const struct host *h, struct rfs_err *err);
 
 #endif

@@ -11,8 +11,8 @@
 
 /* Apply the choices of `raftctl backups on`, such as --copy-to, to plan->target. If they name a new destination, test
  * that it works. */
-int host_target_choose(const struct host *h, const struct backup_choices *c,
-                       struct backup_plan *plan, struct rfs_err *err);
+[[nodiscard]] int host_target_choose(const struct host *h, const struct backup_choices *c,
+                                     struct backup_plan *plan, struct rfs_err *err);
 /* Set the destination in `r` to the one in `plan`. `r` is the node's report on the off-site copies of the backups. If
  * the destination changes, the results of earlier copies are cleared. */
 void host_target_update_report(struct wire_copy_report *r, const struct backup_plan *plan);
@@ -29,8 +29,8 @@ struct host_copy_result {
 	uint64_t foreign;
 };
 /* Upload the new backup `made` to the off-site destination, and delete this host's expired copies there. */
-int host_target_send(const struct host *h, const struct backup_plan *plan, const char *maker,
-                     const struct backup_name *made, struct host_copy_result *result,
-                     struct rfs_err *err);
+[[nodiscard]] int host_target_send(const struct host *h, const struct backup_plan *plan,
+                                   const char *maker, const struct backup_name *made,
+                                   struct host_copy_result *result, struct rfs_err *err);
 
 #endif

@@ -6,6 +6,6 @@
 
 /* Make and check a backup, delete old ones, and copy the new one off-site if that is configured. The result is written
  * to a file, from which the node reports it in its status. */
-int host_backup_run(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_backup_run(const struct host *h, struct rfs_err *err);
 
 #endif

@@ -11,12 +11,12 @@
 bool host_policy_load(const struct host *h, struct backup_policy *policy);
 /* Fetch the backup settings from the cluster, which needs a majority. They replace *policy and this host's saved copy.
  * After an error, both are unchanged. */
-int host_policy_fetch(const struct host *h, uint64_t timeout_ms, struct backup_policy *policy,
-                      struct rfs_err *err);
+[[nodiscard]] int host_policy_fetch(const struct host *h, uint64_t timeout_ms,
+                                    struct backup_policy *policy, struct rfs_err *err);
 /* Try briefly to fetch the backup settings from the cluster, and fall back on this host's saved copy. Returns false if
  * neither is available. */
 bool host_policy_refresh(const struct host *h, struct backup_policy *policy);
-int host_policy_publish(const struct host *h, const struct backup_policy *policy,
-                        struct rfs_err *err);
+[[nodiscard]] int host_policy_publish(const struct host *h, const struct backup_policy *policy,
+                                      struct rfs_err *err);
 
 #endif

@@ -16,10 +16,11 @@ struct join {
 };
 
 /* Returns when the mount responds, and the node, if the host has one, has caught up and has its final role. */
-int join_start(struct host *h, struct join *j, struct rfs_err *err);
+[[nodiscard]] int join_start(struct host *h, struct join *j, struct rfs_err *err);
 /* After a failed setup, make sure that the cluster does not know this host. `undo` returns the certificate, as
  * enroll_undo() does. After an error with j->may_be_member, the cluster may depend on the node. */
-int join_withdraw(const struct host *h, const struct join *j, struct rfs_err *err,
-                  int (*undo)(const struct host *h, void *ctx, struct rfs_err *err), void *ctx);
+[[nodiscard]] int join_withdraw(const struct host *h, const struct join *j, struct rfs_err *err,
+                                int (*undo)(const struct host *h, void *ctx, struct rfs_err *err),
+                                void *ctx);
 
 #endif

@@ -15,6 +15,6 @@ struct leave_request {
 
 /* Check, ask the user, and let the cluster remove this host. After success, unless r->is_dry_run, h->state is
  * HOST_REMOVED or HOST_ABANDONED, and the caller takes the host down. */
-int leave_cluster(struct host *h, const struct leave_request *r, struct rfs_err *err);
+[[nodiscard]] int leave_cluster(struct host *h, const struct leave_request *r, struct rfs_err *err);
 
 #endif

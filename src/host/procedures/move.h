@@ -26,8 +26,8 @@ struct move {
 
 bool move_keeps_listener(const struct move *m);
 /* Ask the nodes, and refuse the move on a clone. */
-int move_check(struct move *m, struct rfs_err *err);
+[[nodiscard]] int move_check(struct move *m, struct rfs_err *err);
 /* Restart the node if necessary, and wait a few seconds for m->outlook.is_settled. It is no error if that stays false. */
-int move_resume(struct move *m, struct rfs_err *err);
+[[nodiscard]] int move_resume(struct move *m, struct rfs_err *err);
 
 #endif

@@ -6,6 +6,6 @@
 #include "../state/host.h"
 
 /* Returns when the node has its former role again. After an error, repeating the call continues the rebuild. */
-int host_rebuild(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_rebuild(const struct host *h, struct rfs_err *err);
 
 #endif

@@ -13,7 +13,7 @@
 void host_copy_settings(const struct host *h);
 /* Restore the settings file `name` from its copy in the data directory, unless the file exists. Returns -ENOENT if
  * there is no copy. */
-int host_put_copy_back(const struct host *h, const char *name, struct rfs_err *err);
+[[nodiscard]] int host_put_copy_back(const struct host *h, const char *name, struct rfs_err *err);
 
 enum host_loss {
 	HOST_LOST_NOTHING, /* the settings exist, or no host was set up in the directory */
@@ -28,6 +28,6 @@ enum host_loss {
 enum host_loss host_find_loss(struct host *h, const char *data_dir);
 /* Fail if the host in `data_dir` has lost its settings. Error: -EEXIST, with the advice to run `raftctl
  * reconfigure`. */
-int host_check_no_loss(const char *data_dir, struct rfs_err *err);
+[[nodiscard]] int host_check_no_loss(const char *data_dir, struct rfs_err *err);
 
 #endif

@@ -8,6 +8,7 @@
 /* Check that the installed raftd and raftfs can be executed by the users that will run them. With `checks_settings`,
  * also check that raftd accepts the cluster file and the certificate. The test runs do not change any files. Error:
  * -EIO. */
-int host_try_programs(const struct host *h, bool checks_settings, struct rfs_err *err);
+[[nodiscard]] int host_try_programs(const struct host *h, bool checks_settings,
+                                    struct rfs_err *err);
 
 #endif

@@ -14,8 +14,8 @@ struct cluster_file_edit {
 	const void *ctx;
 };
 
-int host_edit_cluster_file(const struct host *h, const struct cluster_file_edit *edit,
-                           struct rfs_err *err);
+[[nodiscard]] int host_edit_cluster_file(const struct host *h, const struct cluster_file_edit *edit,
+                                         struct rfs_err *err);
 /* Returns where the value begins if `line` sets `key`, otherwise NULL. */
 const char *cluster_file_find_value(const char *line, const char *key);
 /* Returns the rest of the line after `value`. */

@@ -8,15 +8,15 @@
 
 #include "../state/host.h"
 
-int host_keys_enroll(const struct host *h, const char *contact, const char *token,
-                     struct rfs_err *err);
-int host_keys_replace(const struct host *h, struct rfs_err *err);
-int host_keys_adopt_identity(struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_keys_enroll(const struct host *h, const char *contact, const char *token,
+                                   struct rfs_err *err);
+[[nodiscard]] int host_keys_replace(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_keys_adopt_identity(struct host *h, struct rfs_err *err);
 
 /* If the new keys are for a restored cluster, return the log index of its backup. Otherwise return 0. */
 uint64_t host_keys_find_restore(const struct host *h);
 /* Record on a new cluster's first host that it has restored a backup with this roster and log index. */
-int host_keys_note_restore(const struct host *h, const struct roster *former, uint64_t index,
-                           struct rfs_err *err);
+[[nodiscard]] int host_keys_note_restore(const struct host *h, const struct roster *former,
+                                         uint64_t index, struct rfs_err *err);
 
 #endif

@@ -39,12 +39,13 @@ struct host_setup {
 
 /* Set up the host. The caller must have set h->origin. With --foreground, this function returns
  * only when the node and the mount have stopped. */
-int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *err);
+[[nodiscard]] int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *err);
 
 /* Make this host the first one of a new cluster (host_init.c). With h->choices.backup, `restore` creates the node's data;
  * otherwise it is NULL. */
-int host_init(struct host *h, struct rfs_err *err,
-              int (*restore)(const struct host *h, void *ctx, struct rfs_err *err), void *ctx);
+[[nodiscard]] int host_init(struct host *h, struct rfs_err *err,
+                            int (*restore)(const struct host *h, void *ctx, struct rfs_err *err),
+                            void *ctx);
 
 struct join_request {
 	char contact[CONNECTION_ADDRESS_BYTES]; /* "HOST:PORT" of any node with data */
@@ -59,9 +60,9 @@ struct join_request {
 };
 
 /* Add this host to the cluster of r->contact (host_join.c). */
-int host_join(struct host *h, struct join_request *r, struct rfs_err *err);
+[[nodiscard]] int host_join(struct host *h, struct join_request *r, struct rfs_err *err);
 
 /* After leave_cluster(), stop the programs, and delete or rename the files as h->state says. */
-int host_take_down(const struct host *h, bool is_clone, struct rfs_err *err);
+[[nodiscard]] int host_take_down(const struct host *h, bool is_clone, struct rfs_err *err);
 
 #endif

@@ -7,9 +7,9 @@
 
 /* Create a token with the role, period_ms, groups and service in `what`. The secret is generated here and stored in
  * `token`; the cluster receives only its hash. `listed` gets the cluster's record of the token. */
-int host_token_add(struct cluster *c, struct wire_admin *what, struct token *token,
-                   struct roster_token *listed, struct failure *f);
+[[nodiscard]] int host_token_add(struct cluster *c, struct wire_admin *what, struct token *token,
+                                 struct roster_token *listed, struct failure *f);
 /* Revoke a token. A token that no longer exists is not an error. */
-int host_token_withdraw(struct cluster *c, const struct roster_token *listed);
+[[nodiscard]] int host_token_withdraw(struct cluster *c, const struct roster_token *listed);
 
 #endif

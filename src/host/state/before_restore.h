@@ -24,7 +24,7 @@ bool before_restore_needs_merge(const char *old_nodes);
 void before_restore_find_backup(const struct host *h, struct unmerged_backup *found);
 /* Record that the changes of `backup` after the log entry `after` were merged. Does nothing unless those are all changes
  * of a backup that before_restore_needs_merge() refers to. Returns 0 or -errno. */
-int before_restore_mark_merged(const char *backup, uint64_t after);
+[[nodiscard]] int before_restore_mark_merged(const char *backup, uint64_t after);
 
 /* ---- nodes whose hosts have not rejoined ---- */
 

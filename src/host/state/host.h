@@ -143,12 +143,13 @@ static inline int host_control(const struct host *h, enum runner_action action,
 }
 
 /* Parse the user's choice `text` for `option`. Leaves *out unchanged if `text` is NULL. */
-int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max,
-                      uint64_t *out, struct rfs_err *err);
-int host_check_interrupt(struct rfs_err *err); /* for procedures: machine_check_interrupt() */
+[[nodiscard]] int host_parse_number(const char *option, const char *text, uint64_t min,
+                                    uint64_t max, uint64_t *out, struct rfs_err *err);
+/* For procedures: machine_check_interrupt(). */
+[[nodiscard]] int host_check_interrupt(struct rfs_err *err);
 /* Take the result `rc` of dialog_confirm(). If the user has declined, say so at once, before any step is undone, and
  * return -ECANCELED without a message. */
-int host_take_answer(const struct host *h, int rc, struct rfs_err *err);
+[[nodiscard]] int host_take_answer(const struct host *h, int rc, struct rfs_err *err);
 /* Set `err` to "cannot VERB PATH: " and the text of errno. */
 int host_errno(struct rfs_err *err, const char *verb, const char *path);
 
@@ -162,9 +163,9 @@ const struct config_node *host_load_node(const struct host *h);
 bool host_is_inside(const char *path, const char *dir); /* or equal to it */
 bool host_dir_is_empty(const char *dir);
 /* Create `dir` and its missing parents, with mode 0755. */
-int host_make_dir(const char *dir, struct rfs_err *err);
+[[nodiscard]] int host_make_dir(const char *dir, struct rfs_err *err);
 /* Replace a file atomically. Everybody may read the file. */
-int host_write_file(const char *path, const char *text, struct rfs_err *err);
+[[nodiscard]] int host_write_file(const char *path, const char *text, struct rfs_err *err);
 
 /* ---- host_mounts.c: the main mount, which init or join has set up, and the further ones ---- */
 
@@ -183,8 +184,9 @@ bool host_get_option(const char *list, const char *name, char value[HOST_GIVEN_B
 /* ---- host_record.c: the file host.json, which records how this host was set up ---- */
 
 /* Read the record in `dir`. Errors: -ENOENT, -EACCES (another user owns it), RFS_ECORRUPT. */
-int host_load(struct host *h, const char *dir, struct rfs_err *err);
-int host_load_file(struct host *h, const char *path, struct rfs_err *err); /* a copy of it */
-int host_save(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_load(struct host *h, const char *dir, struct rfs_err *err);
+/* A copy of it. */
+[[nodiscard]] int host_load_file(struct host *h, const char *path, struct rfs_err *err);
+[[nodiscard]] int host_save(const struct host *h, struct rfs_err *err);
 
 #endif

@@ -53,22 +53,26 @@ static inline void host_disconnect(const struct host *h, struct cluster *c)
 
 /* Ask all nodes for their status. The result belongs to `c`. */
 const struct survey *host_survey(struct cluster *c);
-int host_view_node(const struct host *h, raft_id id, struct host_view *view, struct rfs_err *err);
+[[nodiscard]] int host_view_node(const struct host *h, raft_id id, struct host_view *view,
+                                 struct rfs_err *err);
 bool host_is_standby(const struct host *h);
 /* Find the member that `text` names. Errors: those of survey_find_node(). */
-int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err);
+[[nodiscard]] int host_find_node(const struct host *h, const char *text, raft_id *id,
+                                 struct rfs_err *err);
 /* Check that an action on this host's node is safe: ask the nodes for their status, and pass the replies to the
  * callback `refusal`, which decides. Returns 0 or the error. */
-int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err *err);
+[[nodiscard]] int host_check_refusal(const struct host *h, refusal_fn *refusal,
+                                     struct rfs_err *err);
 /* Send the leader a request about the node what.member. */
-int host_admin(const struct host *h, struct wire_admin what, struct rfs_err *err);
+[[nodiscard]] int host_admin(const struct host *h, struct wire_admin what, struct rfs_err *err);
 /* Removing a node that is not a member is treated as success. */
-int host_remove_node(const struct host *h, raft_id id, struct rfs_err *err);
+[[nodiscard]] int host_remove_node(const struct host *h, raft_id id, struct rfs_err *err);
 /* Add this host's node. It becomes a voter when it has caught up, unless it `stays_learner`. */
-int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err);
+[[nodiscard]] int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err);
 
 /* Fail with -EEXIST, because the cluster at `contact` lists this host's stopped node. The error names the remedy. */
-int host_refuse_listed_node(const struct host *h, const char *contact, struct rfs_err *err);
+[[nodiscard]] int host_refuse_listed_node(const struct host *h, const char *contact,
+                                          struct rfs_err *err);
 
 /* ---- clones: whether another machine, the original, runs this host's node ---- */
 

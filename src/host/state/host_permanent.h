@@ -17,7 +17,7 @@ bool host_is_permanent(const struct host *h);
 
 /* If the host is permanent (RAFTFS_PERMANENT=1), create a marker file that records that the host has left its cluster.
  * Without the marker, the next automatic restart of its service would create a new cluster, or join again. */
-int host_note_leaving(const struct host *h, struct rfs_err *err);
+[[nodiscard]] int host_note_leaving(const struct host *h, struct rfs_err *err);
 /* If the marker file of host_note_leaving() exists, wait until the user deletes it. Without RAFTFS_PERMANENT=1, delete
  * the marker instead of waiting. Returns false if a signal interrupts the wait. */
 bool host_wait_while_left(const struct host *h);

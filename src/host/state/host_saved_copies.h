@@ -11,7 +11,8 @@
 /* Write the directory for the copy of the further mount at `mount` to `dir`, and return `dir`. */
 char *host_saved_copy_path(const struct host *h, const char *mount, char dir[PATH_MAX]);
 /* Delete that directory, if it exists. The mount must have stopped. */
-int host_delete_saved_copy(const struct host *h, const char *mount, struct rfs_err *err);
+[[nodiscard]] int host_delete_saved_copy(const struct host *h, const char *mount,
+                                         struct rfs_err *err);
 
 /* Whether the old copy exists, and no running mount uses it. */
 bool host_has_unused_old_copy(const struct host *h);

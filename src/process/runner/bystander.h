@@ -14,7 +14,7 @@
 pid_t bystander_start(const int ends[2]);
 /* Returns the next signal that the bystander process has received and reported, or 0 if there is none. `fd` is ends[0]
  * of bystander_start(). Never blocks. */
-int bystander_next_signal(int fd);
+[[nodiscard]] int bystander_next_signal(int fd);
 /* Make the bystander report a pending signal, by sending it an empty line. The bystander is a shell that waits in
  * `read`. If a signal arrives just before `read` starts, the shell runs its trap only after `read` has returned. */
 void bystander_wake(int fd);

@@ -21,19 +21,19 @@ struct connection;
  * while a foreground command is running. If raftctl was started with nohup(1), SIGHUP never interrupts it. */
 void runner_catch_signals(void);
 /* Returns the last signal that interrupted raftctl, or 0. interrupts_forget() does not reset this value. */
-int runner_stop_signal(void);
+[[nodiscard]] int runner_stop_signal(void);
 /* Undo runner_catch_signals(). Returns the signal with which raftctl should kill itself, or 0.
  *
  * If a foreground command ran, this is the signal that killed the command, but only if raftctl received the same
  * signal, as with Ctrl-C. If no foreground command ran, the result is that of runner_stop_signal(). */
-int runner_release_signals(void);
+[[nodiscard]] int runner_release_signals(void);
 /* Close the connection to the cluster, and kill raftctl with `signum`. Does nothing if `signum` is 0, if the signal is
  * ignored, or if raftctl is pid 1. */
 void runner_die_of(struct connection *c, int signum);
 
 /* Start a command. Call runner_catch_signals() first. No pointer into `command` is kept. Do not call connection_close() until
  * the command has exited. Returns 0 or -errno. */
-int runner_start(struct connection *c, const struct runner_command *command);
+[[nodiscard]] int runner_start(struct connection *c, const struct runner_command *command);
 /* Change the times at which the command receives SIGTERM and SIGKILL. Both are values of clock_mono_ms(). Once SIGTERM
  * has been sent, `kill_ms` can only be moved to an earlier time. Never blocks. */
 void runner_set_deadlines(uint64_t stop_ms, uint64_t kill_ms);

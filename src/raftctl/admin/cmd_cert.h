@@ -13,29 +13,30 @@
 
 /* `days` is the lifetime of the certificate. It applies only to a cluster that was set up by hand. In a cluster set up
  * by `raftctl init`, the cluster chooses the lifetime. */
-int cert_create_run(struct ctl *ctl, const char *name, int days);
-int cert_renew_run(struct ctl *ctl, const char *dir, int days);
+[[nodiscard]] int cert_create_run(struct ctl *ctl, const char *name, int days);
+[[nodiscard]] int cert_renew_run(struct ctl *ctl, const char *dir, int days);
 
 /* ---- cert_list.c and cert_revoke.c; the caller must have called ctl_open() ---- */
 
-int cert_list_run(struct ctl *ctl);
-int cert_revoke_run(struct ctl *ctl, const char *name);
+[[nodiscard]] int cert_list_run(struct ctl *ctl);
+[[nodiscard]] int cert_revoke_run(struct ctl *ctl, const char *name);
 
 /* ---- cert_common.c ---- */
 
 /* Find the directory with the key of the certificate authority: --authority, or else the directory of the
  * cluster's ca.pem. */
-int cert_find_authority(const struct ctl *ctl, const struct config *cfg, char dir[CONFIG_PATH_MAX]);
+[[nodiscard]] int cert_find_authority(const struct ctl *ctl, const struct config *cfg,
+                                      char dir[CONFIG_PATH_MAX]);
 
-int cert_report_error(const struct ctl *ctl, const struct rfs_err *err);
+[[nodiscard]] int cert_report_error(const struct ctl *ctl, const struct rfs_err *err);
 /* Refuse --days and --authority, which apply only to clusters that are set up by hand. */
-int cert_check_managed_options(const struct ctl *ctl);
+[[nodiscard]] int cert_check_managed_options(const struct ctl *ctl);
 /* Send an operation to the cluster, wait for its result, and print the error if it fails. Unless `out` is NULL, the
  * reply's data is appended to it. */
-int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out);
+[[nodiscard]] int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out);
 /* Fetch the cluster's access rules and groups. *rights stays NULL if the cluster's protocol version does not support
  * them. */
-int cert_get_rights(struct ctl *ctl, struct access_table **rights);
+[[nodiscard]] int cert_get_rights(struct ctl *ctl, struct access_table **rights);
 
 /* Warn of the certificates that a replaced certificate authority has signed. The cluster replaces its authority if a
  * removed host may know the key. */

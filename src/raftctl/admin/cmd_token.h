@@ -10,18 +10,18 @@
 
 /* Create a token for a node, and write "raftctl join ADDRESS TOKEN" to `command`. Prints
  * only errors, and returns an exit code. */
-int ctl_create_join_command(const struct ctl *ctl, struct cluster *c,
-                            char command[CTL_JOIN_COMMAND_BYTES]);
+[[nodiscard]] int ctl_create_join_command(const struct ctl *ctl, struct cluster *c,
+                                          char command[CTL_JOIN_COMMAND_BYTES]);
 
 /* Validate the values of all --group options, and join them with commas. Returns an exit code. */
-int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES]);
+[[nodiscard]] int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES]);
 /* Warn that `groups` will have no effect because `role` is exempt from the access rules. Does nothing for other roles,
  * or if `groups` is empty. */
 void ctl_warn_of_unlimited_role(const struct ctl *ctl, enum cert_role role, const char *groups);
 /* A new certificate of a service, or of a host with groups, gets nothing from the rules for everyone. Refuse to create it
  * while the cluster cannot enforce that. Sets *has_grant to whether one of its `groups` has access to anything. Returns
  * an exit code. */
-int ctl_check_new_outsider(struct ctl *ctl, const char *groups, bool *has_grant);
+[[nodiscard]] int ctl_check_new_outsider(struct ctl *ctl, const char *groups, bool *has_grant);
 /* Print the command that gives access to the first of `groups`, or else to the certificate `subject`. */
 void ctl_offer_grant(const struct ctl *ctl, FILE *to, const char *subject, const char *groups,
                      enum cert_role role);

@@ -17,7 +17,7 @@
  * The ids of raftfs begin with 1. If a node has the id 0, all ids are raised by one.
  *
  * Error: RFS_ECONFIG; the message names the file, and the line or the key. */
-int foreign_config_convert(const char *path, struct buf *toml, size_t *n_nodes,
-                           struct rfs_err *err);
+[[nodiscard]] int foreign_config_convert(const char *path, struct buf *toml, size_t *n_nodes,
+                                         struct rfs_err *err);
 
 #endif

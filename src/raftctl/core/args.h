@@ -41,11 +41,11 @@ const struct ctl_subcommand *ctl_find_subcommand(const struct ctl_args *a);
 
 /* Parse the value of the command's numeric option `id`, using the type and range in the command's option table. Leaves
  * *out unchanged if the option was not given. Error: RFS_ECONFIG. */
-int ctl_args_number(const struct ctl_args *a, enum option_id id, uint64_t *out,
-                    struct rfs_err *err);
+[[nodiscard]] int ctl_args_number(const struct ctl_args *a, enum option_id id, uint64_t *out,
+                                  struct rfs_err *err);
 /* Like ctl_args_number(), but parses `text` as the value of any numeric option `o`. */
-int ctl_parse_option(const struct ctl_option *o, const char *text, uint64_t *out,
-                     struct rfs_err *err);
+[[nodiscard]] int ctl_parse_option(const struct ctl_option *o, const char *text, uint64_t *out,
+                                   struct rfs_err *err);
 
 bool ctl_parse_id(const char *text, raft_id *id);
 

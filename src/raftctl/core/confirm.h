@@ -19,6 +19,7 @@ bool ctl_can_ask(const struct ctl *ctl);
 bool ctl_user_agrees(struct ctl *ctl, const char *question);
 /* Print on standard error what the command is about to do, and call ctl_user_agrees(). Returns CTL_DONE to continue.
  * Otherwise prints "nothing was changed" and returns CTL_NO. */
-int ctl_confirm(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+[[nodiscard]] int ctl_confirm(struct ctl *ctl, const char *fmt, ...)
+        __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -37,7 +37,7 @@ struct ctl {
 void ctl_init(struct ctl *ctl);
 /* Connect to the cluster that the command line names, unless the connection is open. ctl_exit_of() returns the exit
  * code for an error. */
-int ctl_open(struct ctl *ctl, struct rfs_err *err);
+[[nodiscard]] int ctl_open(struct ctl *ctl, struct rfs_err *err);
 /* A second `struct ctl` that talks to another cluster or node while `ctl` is in use. Its messages
  * have the same prefix. ctl_free_second() closes and frees it, and accepts NULL. */
 struct ctl *ctl_new_second(const struct ctl *ctl);
@@ -45,12 +45,12 @@ void ctl_free_second(struct ctl *ctl, struct ctl *second);
 
 bool ctl_has_option(const struct ctl *ctl, enum option_id id);
 /* Like ctl_args_number(), but prints the error. Returns CTL_DONE or CTL_USAGE. */
-int ctl_take_number(const struct ctl *ctl, enum option_id id, uint64_t *out);
+[[nodiscard]] int ctl_take_number(const struct ctl *ctl, enum option_id id, uint64_t *out);
 /* Whether only raftfs can run this command line (start/start.h). */
 bool ctl_is_delegated(const struct ctl_args *args);
 /* Run the command ctl->args.command, and return its exit code. Connects to the cluster if necessary, and disconnects
  * unless the shell continues. */
-int ctl_run(struct ctl *ctl);
+[[nodiscard]] int ctl_run(struct ctl *ctl);
 
 /* Print "raftctl: message" on stderr, with names escaped as by text_print(). Returns `status`, so
  * that a command can return the result. */
@@ -59,13 +59,13 @@ int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
 /* Print a warning or a notice in the same form. It does not affect the exit code. */
 void ctl_warn(const struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Print the failure `f` and its remedy, and free it. Returns the exit code for it, or CTL_DONE if `f` is not set. */
-int ctl_report(const struct ctl *ctl, struct failure *f);
+[[nodiscard]] int ctl_report(const struct ctl *ctl, struct failure *f);
 /* The same for `err`, which must be set. */
-int ctl_print_failure(const struct ctl *ctl, const struct rfs_err *err);
+[[nodiscard]] int ctl_print_failure(const struct ctl *ctl, const struct rfs_err *err);
 void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
         __attribute__((format(printf, 2, 0)));
 /* Print an error such as "ID must be a number, not x" (x: `found`, or NULL) and the usage. */
-int ctl_usage_error(const struct ctl *ctl, const char *why, const char *found);
+[[nodiscard]] int ctl_usage_error(const struct ctl *ctl, const char *why, const char *found);
 enum ctl_exit ctl_exit_of(int code);
 
 /* Returns the raftctl command `command`, plus the options with which the user selected the cluster and the certificate.

@@ -5,6 +5,6 @@
 #include "ctl.h"
 
 /* Check the command line, if the command has subcommands. Prints a mistake, and returns an exit code. */
-int ctl_check_subcommand(const struct ctl *ctl);
+[[nodiscard]] int ctl_check_subcommand(const struct ctl *ctl);
 
 #endif

@@ -15,7 +15,8 @@ void ctl_put_table(struct buf *out, const char *cells);
 /* Print `object` if the command has --json, and otherwise print `cells` as a table. Frees both. */
 void ctl_print_table(const struct ctl *ctl, json_t *object, struct buf *cells);
 /* Write a value on standard output. An error of standard output is not returned: main() reports it. */
-int ctl_print_value(struct ctl *ctl, const struct cluster_value *v, struct rfs_err *err);
+[[nodiscard]] int ctl_print_value(struct ctl *ctl, const struct cluster_value *v,
+                                  struct rfs_err *err);
 /* Print `text` on standard output, and free it. */
 void ctl_print_buf(struct buf *text);
 

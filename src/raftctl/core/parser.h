@@ -9,6 +9,6 @@
 bool ctl_word_is_option(const char *word);
 /* Parse the command line. Options may precede or follow the command, and "--" ends them. `a` points into argv. Error:
  * -EINVAL. */
-int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);
+[[nodiscard]] int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);
 
 #endif

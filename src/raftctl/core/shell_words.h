@@ -20,11 +20,11 @@ struct words {
  * also has a backslash that starts no escape sequence.
  *
  * Error: -EINVAL. After an error, or if the line has no words, nothing needs to be freed. */
-int words_split(struct words *w, const char *line, struct rfs_err *err);
+[[nodiscard]] int words_split(struct words *w, const char *line, struct rfs_err *err);
 void words_free(struct words *w);
 
 /* Check that `n` bytes of a script or a transaction are neither UTF-16 nor binary. Error: -EINVAL. */
-int words_check_encoding(const char *text, size_t n, struct rfs_err *err);
+[[nodiscard]] int words_check_encoding(const char *text, size_t n, struct rfs_err *err);
 /* Remove the LF or CRLF at the end of `line`, and return the text after its byte order mark, if it has one. Any line
  * can have a byte order mark, because files can be concatenated. */
 char *words_trim_line(char *line);

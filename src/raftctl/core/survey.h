@@ -22,6 +22,6 @@ json_t *ctl_json_age(struct standby_age age);
 
 /* Read an operand that names a node. Asks the cluster unless `text` is a number. Prints errors, and
  * returns an exit code. */
-int ctl_parse_node(struct ctl *ctl, const char *text, raft_id *id);
+[[nodiscard]] int ctl_parse_node(struct ctl *ctl, const char *text, raft_id *id);
 
 #endif

@@ -31,7 +31,7 @@ enum tone {
 
 /* Fill in `t`. The output is for a person if the command was typed into a shell and writes to the terminal, or has
  * --color=always, but never with --json. Returns CTL_DONE, or prints an error and returns CTL_USAGE. */
-int terminal_detect(const struct ctl *ctl, struct terminal *t);
+[[nodiscard]] int terminal_detect(const struct ctl *ctl, struct terminal *t);
 /* Returns the present width of the screen on which standard output ends up, also through watch(1) or a pager. */
 size_t terminal_columns(void);
 /* Whether neither $NO_COLOR nor $TERM forbids colour. */

@@ -11,6 +11,7 @@ struct copying copy_of_command(struct ctl *ctl, const char *path, struct progres
 void copy_print_counts(const struct ctl *ctl, const struct copying *x, bool has_risks);
 /* run_export.c: Copy the files of the cluster's directory `key` to the local directory or tar file `path`, and print
  * the result. Unless `only` is NULL, just the file with that name is copied. Returns an exit code. */
-int export_files(struct ctl *ctl, const char *path, const char *key, const char *only);
+[[nodiscard]] int export_files(struct ctl *ctl, const char *path, const char *key,
+                               const char *only);
 
 #endif

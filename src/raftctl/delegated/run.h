@@ -5,17 +5,17 @@
 
 struct ctl;
 
-int run_backup(struct ctl *ctl);
-int run_backups(struct ctl *ctl);
-int run_check(struct ctl *ctl);
-int run_deploy(struct ctl *ctl);
-int run_drill(struct ctl *ctl);
-int run_export(struct ctl *ctl);
-int run_extract(struct ctl *ctl);
-int run_import(struct ctl *ctl);
-int run_init(struct ctl *ctl);
-int run_merge(struct ctl *ctl);
-int run_recover(struct ctl *ctl);
-int run_restore(struct ctl *ctl);
+[[nodiscard]] int run_backup(struct ctl *ctl);
+[[nodiscard]] int run_backups(struct ctl *ctl);
+[[nodiscard]] int run_check(struct ctl *ctl);
+[[nodiscard]] int run_deploy(struct ctl *ctl);
+[[nodiscard]] int run_drill(struct ctl *ctl);
+[[nodiscard]] int run_export(struct ctl *ctl);
+[[nodiscard]] int run_extract(struct ctl *ctl);
+[[nodiscard]] int run_import(struct ctl *ctl);
+[[nodiscard]] int run_init(struct ctl *ctl);
+[[nodiscard]] int run_merge(struct ctl *ctl);
+[[nodiscard]] int run_recover(struct ctl *ctl);
+[[nodiscard]] int run_restore(struct ctl *ctl);
 
 #endif

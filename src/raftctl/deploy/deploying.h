@@ -15,16 +15,16 @@ struct deploying {
 };
 
 /* excludes.c: Read --exclude and --exclude-from. Returns d->x->failure.code. */
-int deploying_take_patterns(const struct ctl *ctl, struct deploy *d);
+[[nodiscard]] int deploying_take_patterns(const struct ctl *ctl, struct deploy *d);
 
 /* The other functions return an exit code. */
 
 /* report.c: Print the failure of the deployment and its consequence, if there is one. */
-int deploying_report_failure(struct deploying *g);
-int deploying_report(struct deploying *g); /* prints the differences and the result */
+[[nodiscard]] int deploying_report_failure(struct deploying *g);
+[[nodiscard]] int deploying_report(struct deploying *g); /* prints the differences and the result */
 
 /* wait.c: After deploy_prepare(), set g->waits if an option asks for it, and fail if no host would report a result. */
-int deploying_prepare_wait(struct deploying *g);
-int deploying_wait(struct deploying *g); /* also calls deploying_report() */
+[[nodiscard]] int deploying_prepare_wait(struct deploying *g);
+[[nodiscard]] int deploying_wait(struct deploying *g); /* also calls deploying_report() */
 
 #endif

@@ -14,6 +14,6 @@
 
 /* Destroy the old values of the key given in the command's operand number `operand`. With `deletes_key`, also delete
  * the key and its current value. Returns an exit code. */
-int ctl_destroy(struct ctl *ctl, size_t operand, bool deletes_key);
+[[nodiscard]] int ctl_destroy(struct ctl *ctl, size_t operand, bool deletes_key);
 
 #endif

@@ -12,6 +12,6 @@ enum { KEYBOARD_OTHER = 256, KEYBOARD_UP, KEYBOARD_DOWN };
  * signal terminates or stops the program.
  *
  * If raftctl is the foreground job of a shell such as bash, keys that were typed before the prompt are discarded. */
-int keyboard_ask(struct ctl *ctl, const char *prompt, bool skips_enter);
+[[nodiscard]] int keyboard_ask(struct ctl *ctl, const char *prompt, bool skips_enter);
 
 #endif

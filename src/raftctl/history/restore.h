@@ -32,10 +32,10 @@ struct restoring {
 };
 
 /* Initialize `r`, and return undo_begin() with the options in UNDO_OPTIONS. */
-int restoring_begin(struct restoring *r, struct ctl *ctl);
+[[nodiscard]] int restoring_begin(struct restoring *r, struct ctl *ctl);
 /* Print r->u.failure and its consequences, if it is set. Returns an exit code. */
-int restoring_report(struct restoring *r);
+[[nodiscard]] int restoring_report(struct restoring *r);
 /* Once the trees are read: plan, confirm and send the steps, and print the result. Returns an exit code. */
-int restoring_run(struct restoring *r);
+[[nodiscard]] int restoring_run(struct restoring *r);
 
 #endif

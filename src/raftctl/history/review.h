@@ -11,7 +11,7 @@ struct plan_user ctl_plan_user(struct ctl *ctl, struct progress *progress);
 /* Whether the command has --yes, --force or --dry-run. */
 bool ctl_is_decided(const struct ctl *ctl);
 /* Call this before a command replaces the top directory, which needs --force. Returns an exit code. */
-int ctl_check_replacing_top(const struct ctl *ctl);
+[[nodiscard]] int ctl_check_replacing_top(const struct ctl *ctl);
 /* Add the arrays "lost", "locked" and "warnings" to the command's JSON output `o`. */
 void ctl_put_risks(json_t *o, const struct plan *plan);
 /* Returns an array with an object {member: text} for each text of `list`. */

@@ -33,7 +33,7 @@
 
 /* Call `command` with a struct host that has only the user's choices and this machine. Prints the error if it fails,
  * and returns an exit code. */
-int ctl_run_on_host(struct ctl *ctl,
-                    int (*command)(struct ctl *ctl, struct host *h, struct rfs_err *err));
+[[nodiscard]] int ctl_run_on_host(struct ctl *ctl, int (*command)(struct ctl *ctl, struct host *h,
+                                                                  struct rfs_err *err));
 
 #endif

@@ -18,7 +18,7 @@ struct local_cluster {
 };
 
 /* Load the cluster file `given`; NULL: search for it. Errors: RFS_ECONFIG, -errno. */
-int local_load(struct local_cluster *c, const char *given, struct rfs_err *err);
+[[nodiscard]] int local_load(struct local_cluster *c, const char *given, struct rfs_err *err);
 /* Make the path NAME-ID.END of a file in the data directory, or NAME.END if id is 0. */
 void local_path(const struct local_cluster *c, const char *name, raft_id id, const char *end,
                   char out[CLUSTER_PATH_MAX]);
@@ -29,8 +29,8 @@ struct local_choice {
 	size_t n;
 };
 /* Parse the value of --nodes: "all", or ids such as "1,2,3". Error: RFS_ECONFIG. */
-int local_choose(const struct local_cluster *c, const char *text, struct local_choice *choice,
-                   struct rfs_err *err);
+[[nodiscard]] int local_choose(const struct local_cluster *c, const char *text,
+                               struct local_choice *choice, struct rfs_err *err);
 
 /* Create a client for the cluster; free it with ctl_free_second(). NULL: an error was printed. */
 struct ctl *local_client_open(const struct local_cluster *c);
@@ -41,11 +41,12 @@ struct ctl *local_client_open(const struct local_cluster *c);
 bool local_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES]);
 
 /* cluster_start.c: the command 'raftctl cluster start'. */
-int local_start(const struct local_cluster *c);
+[[nodiscard]] int local_start(const struct local_cluster *c);
 
 /* supervise.c: start nodes, and restart them after a crash, until SIGINT, SIGTERM or SIGHUP.
  * Returns an exit code. Closes `lock` (-1: none) as soon as supervisor.pid is written. */
-int supervise(const struct local_cluster *c, const struct local_choice *choice, int lock);
+[[nodiscard]] int supervise(const struct local_cluster *c, const struct local_choice *choice,
+                            int lock);
 
 /* ---- node_settings.c ---- */
 

@@ -18,21 +18,22 @@ pid_t local_find_node(const struct local_cluster *c, raft_id id, bool *elsewhere
 pid_t local_supervisor_pid(const struct local_cluster *c);
 /* Wait for the lock that keeps two `raftctl cluster start` or `stop` commands from running concurrently. Close the
  * descriptor *lock to release it. */
-int local_take_turn(const struct local_cluster *c, int *lock, struct rfs_err *err);
-int local_write_pid(const char *path, pid_t pid, struct rfs_err *err);
+[[nodiscard]] int local_take_turn(const struct local_cluster *c, int *lock, struct rfs_err *err);
+[[nodiscard]] int local_write_pid(const char *path, pid_t pid, struct rfs_err *err);
 
 /* Start a node, and write its pid file. Its messages go to the descriptor `output`, or to its log file if `output` is
  * -1. */
-int local_spawn_node(const struct local_cluster *c, raft_id id, int output, pid_t *pid,
-                     struct rfs_err *err);
+[[nodiscard]] int local_spawn_node(const struct local_cluster *c, raft_id id, int output,
+                                   pid_t *pid, struct rfs_err *err);
 /* Open the file NAME-ID.log in the data directory, to append messages. Error: -errno. */
-int local_open_log(const struct local_cluster *c, const char *name, raft_id id,
-                   struct rfs_err *err);
+[[nodiscard]] int local_open_log(const struct local_cluster *c, const char *name, raft_id id,
+                                 struct rfs_err *err);
 
 /* Stop the cluster's nodes on this machine, and the process that supervises them. Sets *n to the number of nodes that
  * were running. Returns an exit code. */
-int local_stop_all(const struct local_cluster *c, size_t *n);
+[[nodiscard]] int local_stop_all(const struct local_cluster *c, size_t *n);
 /* Start a node, after stopping it if it is running. Sets *pid. Prints errors; returns an exit code. */
-int local_restart_node(const struct local_cluster *c, const struct config_node *node, pid_t *pid);
+[[nodiscard]] int local_restart_node(const struct local_cluster *c, const struct config_node *node,
+                                     pid_t *pid);
 
 #endif

@@ -65,8 +65,7 @@ struct merge_counts merge_print(const struct ctl *ctl, const struct merge *m,
                                 const struct plan *plan)
 {
 	SCOPED(text_list_free)
-	struct text_list copied = {0},
-	                 removed = {0}, restricted = {0}, skipped = {0};
+	struct text_list copied = {0}, removed = {0}, restricted = {0}, skipped = {0};
 	struct merge_counts counts;
 
 	list_files(m, &copied, &removed);

@@ -50,6 +50,6 @@ void monitor_time(double us, char *out, size_t size);
 void monitor_print_json(const struct monitor *m);
 
 /* Show the state of the cluster until the user presses q or Ctrl-C. Returns an exit code. */
-int monitor_screen(struct monitor *m);
+[[nodiscard]] int monitor_screen(struct monitor *m);
 
 #endif

@@ -6,13 +6,13 @@
 #include "subject.h"
 
 /* access_change.c */
-int access_run_grant(struct rights *r);
-int access_run_revoke(struct rights *r);
-int access_run_reset(struct rights *r);
+[[nodiscard]] int access_run_grant(struct rights *r);
+[[nodiscard]] int access_run_revoke(struct rights *r);
+[[nodiscard]] int access_run_reset(struct rights *r);
 
 /* access_show.c */
-int access_run_list(struct rights *r);
-int access_run_check(struct rights *r);
+[[nodiscard]] int access_run_list(struct rights *r);
+[[nodiscard]] int access_run_check(struct rights *r);
 
 /* Get the rules that apply in the directory `path`, and all rules below it. Appends them to `cells` as a table, and
  * returns them as a JSON array. */
@@ -27,7 +27,9 @@ json_t *access_level_json(const struct subject *s, enum access_level level, cons
 
 /* cmd_access.c: these parse an operand as a directory, or as "read" or "write". They print errors, and return an exit
  * code. */
-int access_take_path(struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MAX + 1]);
-int access_take_level(const struct ctl *ctl, size_t operand, enum access_level *level);
+[[nodiscard]] int access_take_path(struct ctl *ctl, size_t operand,
+                                   char path[FS_PATH_BYTES_MAX + 1]);
+[[nodiscard]] int access_take_level(const struct ctl *ctl, size_t operand,
+                                    enum access_level *level);
 
 #endif

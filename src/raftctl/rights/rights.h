@@ -20,12 +20,13 @@ struct rights {
 };
 
 /* Fetch the access rules and groups from the cluster, call `run`, and return its exit code. */
-int rights_run(struct ctl *ctl, int (*run)(struct rights *r));
+[[nodiscard]] int rights_run(struct ctl *ctl, int (*run)(struct rights *r));
 /* Like rights_run(), for a change, which only an admin or a node may make. */
-int rights_run_change(struct ctl *ctl, int (*run)(struct rights *r));
+[[nodiscard]] int rights_run_change(struct ctl *ctl, int (*run)(struct rights *r));
 /* Send the change `op`, and then reload the access rules and groups. Error messages begin with `what`. Sets *changed to
  * whether the operation changed anything. Prints errors, and returns an exit code. */
-int rights_change(struct rights *r, const struct fs_op *op, const char *what, bool *changed);
+[[nodiscard]] int rights_change(struct rights *r, const struct fs_op *op, const char *what,
+                                bool *changed);
 
 /* ---- what access the rules give ---- */
 

@@ -15,11 +15,11 @@ struct subject {
 /* Find the subject for "everyone", "group:NAME", "cert:NAME" or NAME. If NAME is both a group and a certificate, it
  * means the group, because a joining host can choose any name for its certificate. This function and the next two print
  * errors, and return an exit code. */
-int rights_find_subject(struct rights *r, const char *who, struct subject *s);
+[[nodiscard]] int rights_find_subject(struct rights *r, const char *who, struct subject *s);
 /* Find the certificate for "cert:NAME" or NAME. */
-int rights_find_cert(const struct rights *r, const char *who, struct subject *s);
+[[nodiscard]] int rights_find_cert(const struct rights *r, const char *who, struct subject *s);
 /* Find the group for "group:NAME" or NAME. */
-int rights_find_group(const struct rights *r, const char *who, struct subject *s);
+[[nodiscard]] int rights_find_group(const struct rights *r, const char *who, struct subject *s);
 
 /* Returns the role of the certificate `id`, or 0 if the role is unknown or `id` is a group. */
 enum cert_role rights_role_of(const struct rights *r, uint64_t id);

@@ -24,7 +24,7 @@ struct shell {
 };
 
 /* Let the shell send its next commands to this node. */
-int shell_choose(struct shell *sh, const struct config_node *at, struct rfs_err *err);
+[[nodiscard]] int shell_choose(struct shell *sh, const struct config_node *at, struct rfs_err *err);
 
 /* ---- line_editor.c: reads lines from a terminal, with history and completion ---- */
 

@@ -8,6 +8,7 @@
 /* Parse the command line and the settings file into `o`. Settings for the connection to the cluster go into `ctl`
  * instead. Returns 0, or prints an error and returns an exit code. `o` borrows from `file`, which the caller frees, even
  * after an error. */
-int sync_options_take(struct ctl *ctl, struct settings_file *file, struct sync_request *o);
+[[nodiscard]] int sync_options_take(struct ctl *ctl, struct settings_file *file,
+                                    struct sync_request *o);
 
 #endif

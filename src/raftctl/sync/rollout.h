@@ -17,9 +17,10 @@
 /* ---- rollout.c ---- */
 
 /* Call rollout_read(), and print its messages. Returns an exit code. */
-int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_summaries *all);
+[[nodiscard]] int rollout_find(struct ctl *ctl, const char *key, bool needs_all,
+                               struct sync_summaries *all);
 /* Print the error that no running host syncs `key`. Returns the exit code CTL_NO. */
-int rollout_fail_without_hosts(const struct ctl *ctl, const char *key);
+[[nodiscard]] int rollout_fail_without_hosts(const struct ctl *ctl, const char *key);
 /* If the rollout is waiting for a host, print which host, and what the administrator can do about it. */
 void rollout_print_obstacle(struct ctl *ctl, const struct terminal *t, const struct sync_summary *s,
                             FILE *to);
@@ -49,18 +50,18 @@ struct rollout_wait {
 };
 
 /* Initialize `w`, and read --wait-timeout. The output is that for a script. Returns an exit code. */
-int rollout_wait_begin(struct rollout_wait *w, struct ctl *ctl);
+[[nodiscard]] int rollout_wait_begin(struct rollout_wait *w, struct ctl *ctl);
 /* Make SIGTERM and SIGHUP interrupt rollout_wait(), as Ctrl-C does. In `raftctl shell` this function does nothing, so
  * that these signals still terminate the shell. */
 void rollout_catch_signals(struct ctl *ctl);
 /* Call rollout_follow(), and print the hosts' results as they arrive. Returns its result. */
-int rollout_wait(struct rollout_wait *w);
+[[nodiscard]] int rollout_wait(struct rollout_wait *w);
 /* Call this after rollout_wait() has returned `rc`. Returns whether the rollout status in `all` is complete enough to
  * print. A signal can cancel a read midway, so if `rc` is -EINTR, this function first reads the status again. */
 bool rollout_complete_results(struct ctl *ctl, struct sync_summaries *all, int rc);
 /* Print the outcome of rollout_wait(), which returned `rc`: either that error, or the state of each directory's
  * rollout. Returns the exit code. */
-int rollout_print_end(const struct rollout_wait *w, int rc);
+[[nodiscard]] int rollout_print_end(const struct rollout_wait *w, int rc);
 /* If the version failed on a host, print a hint on stderr to read that host's sync log. */
 void rollout_point_to_log(const struct rollout_wait *w);
 

@@ -21,8 +21,8 @@ struct settings_file {
 
 /* Read the settings file f->path into `f`. The file may set the options of `command`, the options for connecting to the
  * cluster, and the two settings "key" and "dir". Error: RFS_ECONFIG. */
-int settings_file_read(struct settings_file *f, const struct ctl_command *command,
-                       struct rfs_err *err);
+[[nodiscard]] int settings_file_read(struct settings_file *f, const struct ctl_command *command,
+                                     struct rfs_err *err);
 const struct setting *settings_file_find(const struct settings_file *f, enum option_id id);
 void settings_file_free(struct settings_file *f);
 

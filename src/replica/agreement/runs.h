@@ -25,8 +25,8 @@ void runs_free(struct runs *rs);
 
 /* ---- other nodes (replica.h has the contracts, beginning at replica_check_run()) ---- */
 
-int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
-               struct rfs_err *err);
+[[nodiscard]] int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
+                             struct rfs_err *err);
 bool runs_accept(struct runs *rs, const struct replica_run *run);
 bool runs_hear(struct runs *rs, const struct replica_run *run);
 /* Call this when an incoming connection has closed. Returns whether it was the accepted one of its node. */

@@ -50,13 +50,14 @@ void client_unref(struct replica_client *c);
 
 /* Complete the origin of a request: add the client's caller and author, unless the client is a node that
  * has named others. Errors: -EACCES: it has named others, and is no node. */
-int client_complete_origin(struct replica_client *c, struct store_origin *origin);
+[[nodiscard]] int client_complete_origin(struct replica_client *c, struct store_origin *origin);
 struct fs_caller client_caller(const struct replica_client *c);
 /* The client's present levels: see store_view_of(). */
 const struct access_view *client_view(const struct replica_client *c);
 bool client_has_right(const struct replica_client *c, enum fs_right right);
 /* Returns 0, or -EACCES if the client lacks `right`. `what` describes the request in the log. */
-int client_check_right(struct replica_client *c, enum fs_right right, const char *what);
+[[nodiscard]] int client_check_right(struct replica_client *c, enum fs_right right,
+                                     const char *what);
 /* Count and log that the rules of a directory have refused an operation of this kind. */
 void client_note_refused(struct replica_client *c, enum fs_op_kind kind);
 

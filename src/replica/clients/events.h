@@ -24,8 +24,8 @@ void events_add(struct events *ev, const struct store_change *c);
 
 /* Handle a client's request to begin or end a watch, or for the latest events. Error:
  * RFS_EPROTO. */
-int events_handle(struct events *ev, struct replica_client *c, const struct wire_watch *q,
-                  bool was_current, struct rfs_err *err);
+[[nodiscard]] int events_handle(struct events *ev, struct replica_client *c,
+                                const struct wire_watch *q, bool was_current, struct rfs_err *err);
 void events_client_lost(struct events *ev, const struct replica_client *c);
 
 /* At the end of each turn: send new events to the clients. Returns true if there are more. */

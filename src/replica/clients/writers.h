@@ -33,7 +33,7 @@ void writers_clear(struct writers *w);
 /* Handle a mount's report of its open files, or its question about those of other mounts. writers_is_message() must be
  * true for `op`. The answer is appended to `out`.
  * Errors: -EINVAL; -EACCES: the caller reports for a session that is not its own, or that has ended. */
-int writers_handle(struct writers *w, const struct writers_context *c, const struct fs_op *op,
-                   struct buf *out);
+[[nodiscard]] int writers_handle(struct writers *w, const struct writers_context *c,
+                                 const struct fs_op *op, struct buf *out);
 
 #endif

@@ -26,11 +26,11 @@ struct core *core_new(const struct replica_opts *opts, const struct replica_shel
 void core_free(struct core *c, struct store **store);
 
 /* Open or create the log. `rec` returns the range of its entries, and the term and vote. */
-int core_open_log(struct core *c, struct wal_recovered *rec, struct rfs_err *err);
+[[nodiscard]] int core_open_log(struct core *c, struct wal_recovered *rec, struct rfs_err *err);
 /* Start the Raft algorithm. The caller sets `applied`, `commit`, `conf` and `conf_index` of
  * `state`; this function takes the other fields from `rec`. */
-int core_start(struct core *c, const struct wal_recovered *rec, struct raft_recovered *state,
-               struct rfs_err *err);
+[[nodiscard]] int core_start(struct core *c, const struct wal_recovered *rec,
+                             struct raft_recovered *state, struct rfs_err *err);
 
 /* A core is inactive after core_fail() or core_stop(), and while it is suspended. Then core_step()
  * does nothing, and the node ignores the messages of other nodes and clients. */
@@ -42,12 +42,12 @@ void core_suspend(struct core *c, bool suspended);
 
 /* ---- the state machine ---- */
 
-int core_open_store(struct core *c, struct rfs_err *err);
+[[nodiscard]] int core_open_store(struct core *c, struct rfs_err *err);
 /* At the start: use an empty state machine in place of one that is damaged and of no use. */
-int core_open_placeholder(struct core *c, struct rfs_err *err);
+[[nodiscard]] int core_open_placeholder(struct core *c, struct rfs_err *err);
 /* Replace the state machine by the received snapshot. If the disk has no room and there is still a store,
  * nothing has changed. After other errors, call core_fail(). */
-int core_replace_store(struct core *c, struct rfs_err *err);
+[[nodiscard]] int core_replace_store(struct core *c, struct rfs_err *err);
 /* The only way to the state machine. Asserts that no entry is half applied, so never keep the result beyond the
  * present event. Code that also runs in the middle of an entry uses core_outline(). Thread: loop. */
 struct store *core_store(const struct core *c);
@@ -93,7 +93,7 @@ uint64_t core_end_turn(struct core *c);
 /* ---- steps ---- */
 
 /* Send an event to raft_step(). Returns raft_out.error; RFS_ESHUTDOWN: the core is inactive. */
-int core_step(struct core *c, struct raft_event ev);
+[[nodiscard]] int core_step(struct core *c, struct raft_event ev);
 /* Send a message to another node. What a witness must not get or send is dropped (witness.h). */
 void core_send(const struct core *c, raft_id to, const struct wire_message *m);
 /* The effects of the last core_step(); borrowed until the next core_step(). */

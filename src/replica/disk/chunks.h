@@ -23,8 +23,9 @@ struct chunks_reader {
 
 /* Begin a stream of chunks of `chunk_bytes` (0: the default). Errors: as store_snapshot_open();
  * RFS_EBUSYLIMIT: the state machine is damaged. */
-int chunks_open(struct chunks **out, struct core *core, const struct changes *changes,
-                size_t chunk_bytes, const struct chunks_reader *reader, struct rfs_err *err);
+[[nodiscard]] int chunks_open(struct chunks **out, struct core *core, const struct changes *changes,
+                              size_t chunk_bytes, const struct chunks_reader *reader,
+                              struct rfs_err *err);
 /* End a stream. This may be called from on_chunk() and on_error(). */
 void chunks_close(struct chunks *ch);
 
@@ -35,7 +36,7 @@ uint64_t chunks_bytes(const struct chunks *ch); /* sent so far */
 /* The receiver has acknowledged all chunks below number `next`, so the stream can continue. */
 void chunks_acknowledge(struct chunks *ch, uint64_t next);
 /* Continue the stream at chunk `next`. Returns -EAGAIN while a job is reading a chunk. */
-int chunks_seek(struct chunks *ch, uint64_t next);
+[[nodiscard]] int chunks_seek(struct chunks *ch, uint64_t next);
 /* Read the next chunk, unless too many are unacknowledged or the stream is too fast. */
 void chunks_work(struct chunks *ch);
 

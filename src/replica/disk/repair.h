@@ -25,7 +25,7 @@ struct repair *repair_new(struct core *core, struct changes *changes, struct sna
 void repair_free(struct repair *rp);
 
 /* Returns RFS_ECORRUPT, with advice for the operator in `err`, if the store is damaged and no other node can lead. */
-int repair_check_possible(const struct repair *rp, struct rfs_err *err);
+[[nodiscard]] int repair_check_possible(const struct repair *rp, struct rfs_err *err);
 /* If the store has been found damaged and no repair runs yet, begin one and return true. The caller must then stop
  * everything that uses the store. */
 bool repair_begin(struct repair *rp);

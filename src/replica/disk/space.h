@@ -34,8 +34,8 @@ uint64_t space_hold_bytes(const struct space *s);
 /* Whether the leader may propose a client's change. Returns 0, RFS_EBUSYLIMIT or -ENOSPC.
  * After -ENOSPC the change has not been made, and this node never makes it (refusals.h).
  * Before a refusal, `expects_room` is asked whether the client should rather send the change again. */
-int space_check_change(struct space *s, const struct wire_request *r,
-                       bool (*expects_room)(void *ctx), void *ctx);
+[[nodiscard]] int space_check_change(struct space *s, const struct wire_request *r,
+                                     bool (*expects_room)(void *ctx), void *ctx);
 
 /* Add this node's id and room to `r`, and send it to the other members. */
 void space_send_report(const struct space *s, struct wire_room r);

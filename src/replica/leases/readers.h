@@ -37,8 +37,8 @@ bool readers_may_send(const struct fs_op *op);
 /* Check whether the leader may now propose a read-only client's request to open or close a session. Returns -EINVAL if
  * the requested timeout is too long. Returns -EUSERS if the certificate has too many sessions, or opens and closes them
  * too often. */
-int readers_check_change(struct readers *rs, const struct replica_client *c,
-                         const struct wire_request *q);
+[[nodiscard]] int readers_check_change(struct readers *rs, const struct replica_client *c,
+                                       const struct wire_request *q);
 
 /* ---- cache leases ---- */
 

@@ -36,7 +36,8 @@ void tentative_set_recovered(struct tentative *t, raft_index index);
 /* Find out whether the next entry, which must be committed, may be applied. `fate` becomes DECISION_VALID (apply it),
  * DECISION_VOID (skip it) or DECISION_OPEN (wait). An entry that is not tentative is always valid. Errors: as
  * wal_read(). */
-int tentative_judge_next(struct tentative *t, enum decision *fate, struct rfs_err *err);
+[[nodiscard]] int tentative_judge_next(struct tentative *t, enum decision *fate,
+                                       struct rfs_err *err);
 /* A tentative entry that an earlier leader has left undecided becomes valid when that leader's cache leases have
  * expired. Returns that time, or UINT64_MAX if there is nothing to wait for. */
 uint64_t tentative_wake_ms(const struct tentative *t);

@@ -22,19 +22,20 @@ struct incarnations;
 struct incarnations *incarnations_new(struct core *core);
 void incarnations_free(struct incarnations *in);
 /* Read the file if it exists. Errors: RFS_ECORRUPT, -errno. */
-int incarnations_load(struct incarnations *in, struct rfs_err *err);
+[[nodiscard]] int incarnations_load(struct incarnations *in, struct rfs_err *err);
 
 /* Check whether to accept the message `m` from this incarnation of its sender. `is_rolled_back` describes this node.
  * Returns 0 or RFS_EIDENTITY, or an error of the disk. On an error, the caller must close the connection. */
-int incarnations_check(struct incarnations *in, uint64_t incarnation, const struct raft_msg *m,
-                       bool is_rolled_back, struct rfs_err *err);
+[[nodiscard]] int incarnations_check(struct incarnations *in, uint64_t incarnation,
+                                     const struct raft_msg *m, bool is_rolled_back,
+                                     struct rfs_err *err);
 
 /* Set m->voters. */
 void incarnations_share(const struct incarnations *in, struct wire_comparison *m);
 /* Record those of m->voters whose incarnations the configuration lacks. If this node has recorded a different one, the
  * voter has had two disks, and both are refused. Errors: those of the disk; the caller must then drop `m`. */
-int incarnations_learn(struct incarnations *in, raft_id from, uint64_t incarnation,
-                       const struct wire_comparison *m, struct rfs_err *err);
+[[nodiscard]] int incarnations_learn(struct incarnations *in, raft_id from, uint64_t incarnation,
+                                     const struct wire_comparison *m, struct rfs_err *err);
 
 /* Update the recorded incarnations from the committed `conf`. Delete those of former members. */
 void incarnations_update(struct incarnations *in, const struct raft_conf *conf);

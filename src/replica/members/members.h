@@ -25,7 +25,7 @@ bool members_check_nonce(struct members *ms, struct replica_client *c, const str
 void members_renew_nonce(struct members *ms); /* not needed after members_reply(), or a change of the members */
 
 /* Change the configuration to `conf`. Errors: those of RAFT_EV_CHANGE. */
-int members_change(struct members *ms, const struct raft_conf *conf);
+[[nodiscard]] int members_change(struct members *ms, const struct raft_conf *conf);
 /* In each turn of a leader: make one learner a voter, if it is to become one and has caught up. */
 void members_promote(struct members *ms);
 /* The leader cannot withdraw a joint configuration, and commits nothing more without a majority of its new voters. So

@@ -25,15 +25,16 @@ bool registrar_is_idle(const struct registrar *rg);
 /* Check whether this node can handle a request to change the list of permitted hosts now. Returns RFS_ENOTLEADER if it
  * is not the leader. Returns RFS_EBUSYLIMIT if another change is in progress or due, or if this node does not have the
  * key of the certificate authority. */
-int registrar_check_ready(const struct registrar *rg, struct rfs_err *err);
+[[nodiscard]] int registrar_check_ready(const struct registrar *rg, struct rfs_err *err);
 /* Propose `next` as the new list of permitted hosts, with a new version number, and return RFS_EBUSYLIMIT so that the
  * client retries. If `next` has no certificate authority, create one first, which can fail as trust_prepare_authority()
  * does.
  *
  * If `next` equals the applied roster, propose nothing and return 0. Otherwise registrar_check_ready() must have
  * succeeded. */
-int registrar_propose_if_changed(struct registrar *rg, struct roster *next, struct rfs_err *err);
+[[nodiscard]] int registrar_propose_if_changed(struct registrar *rg, struct roster *next,
+                                               struct rfs_err *err);
 /* Set `err` to RFS_EBUSYLIMIT, which makes a host retry its request, and return that code. */
-int registrar_report_busy(struct rfs_err *err);
+[[nodiscard]] int registrar_report_busy(struct rfs_err *err);
 
 #endif

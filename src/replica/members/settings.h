@@ -39,6 +39,6 @@ bool settings_delays_request(struct settings *st, const struct fs_op *op);
 
 /* Whether this leader may propose a change of the protocol version `needed`. RFS_EBUSYLIMIT: not yet;
  * -EOPNOTSUPP: a member does not support the version, or may not. */
-int settings_check_version(const struct settings *st, uint32_t needed);
+[[nodiscard]] int settings_check_version(const struct settings *st, uint32_t needed);
 
 #endif

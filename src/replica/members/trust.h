@@ -43,7 +43,8 @@ bool trust_is_applied_old(const struct trust *t);
 bool trust_can_sign(const struct trust *t); /* whether this node has the authority's key */
 /* Create an authority for a roster that this node will propose, and return its certificate. This
  * node uses the key if that roster is applied next. Errors: those of create_authority(). */
-int trust_prepare_authority(struct trust *t, char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
+[[nodiscard]] int trust_prepare_authority(struct trust *t, char cert[ROSTER_PEM_BYTES],
+                                          struct rfs_err *err);
 /* Let the previous authority sign the new one in `next`, if this node has its key. */
 void trust_extend_chain(const struct trust *t, struct roster *next);
 /* Record in `next` which certificates the services have reported since the last call. */
@@ -59,8 +60,8 @@ void trust_remove_absent_hosts(const struct trust *t, struct roster *next);
 /* Send the roster to node `id`, to which this node has just connected. */
 void trust_greet_node(struct trust *t, raft_id id);
 /* Handle the roster that node `from` has sent. `from` is 0 for a report about a split. Error: RFS_ECORRUPT. */
-int trust_receive_roster(struct trust *t, raft_id from, const struct wire_roster *m,
-                         struct rfs_err *err);
+[[nodiscard]] int trust_receive_roster(struct trust *t, raft_id from, const struct wire_roster *m,
+                                       struct rfs_err *err);
 /* Answer a client that asks for a newer roster or a new certificate. */
 void trust_answer_renewal(struct trust *t, struct replica_client *c, const struct wire_renewal *m);
 /* Append a FRAME_ROSTER with a new certificate for the host `h` to `out`. `from`: the host's address. */

@@ -15,7 +15,8 @@ void changes_free(struct changes *ch); /* after changes_fail_all() */
 
 /* Add a client's change to the next proposal. The caller must have called client_begin_request().
  * Errors: -EFBIG: the change does not fit into an entry; RFS_EBUSYLIMIT: too many wait. */
-int changes_add(struct changes *ch, struct replica_client *c, const struct wire_request *r);
+[[nodiscard]] int changes_add(struct changes *ch, struct replica_client *c,
+                              const struct wire_request *r);
 /* Add a change that no client has requested, but the leader itself makes, to the next proposal. */
 void changes_add_own(struct changes *ch, const struct fs_op *op);
 /* Whether such a change has a new roster, and is neither applied nor given up yet. */

@@ -5,7 +5,8 @@
 #include "../records/state.h"
 
 /* Execute a SETXATTR that sets an access control list. Sets *changed if the caller must save the inode. */
-int store_acl_set(struct store *s, const struct fs_op *op, struct store_inode *n, bool *changed);
+[[nodiscard]] int store_acl_set(struct store *s, const struct fs_op *op, struct store_inode *n,
+                                bool *changed);
 /* Change the access control list of `n` after a change of its mode, so that both agree. */
 void store_acl_chmod(struct store *s, struct store_inode *n);
 /* Set the mode and the access control lists of the new inode `n` from the default list of its

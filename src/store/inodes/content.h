@@ -59,7 +59,8 @@ void store_content_cut(struct store *s, struct store_content content, uint64_t i
 /* Remove a file content from the queue for deletion. Call this after its last chunk was deleted. */
 void store_content_dequeue(struct store *s, uint64_t content);
 /* Look up `content` in the queue of chunks to be deleted. Returns 1 and its entry in *f, or 0 if it is not queued. */
-int store_content_find_queued(struct store *s, uint64_t content, struct record_freeing *f);
+[[nodiscard]] int store_content_find_queued(struct store *s, uint64_t content,
+                                            struct record_freeing *f);
 /* Returns the number of the first chunk of `content` that is still queued for deletion, or UINT64_MAX if none is. */
 uint64_t store_content_tail(struct store *s, uint64_t content);
 /* Choose the number under which new chunks of the file `ino` are stored. This is the inode number, unless old chunks

@@ -17,7 +17,7 @@ void store_chunk_read(struct engine_bytes chunk, size_t at, size_t len, struct b
 /* Call this before a file grows to `size` bytes. It deletes the old chunks that an earlier truncation left in the new
  * range, and saves the inode. Returns RFS_EBUSYLIMIT if some chunks remain, because there are too many for one log
  * entry. */
-int store_file_make_way(struct store *s, struct store_inode *n, uint64_t size);
+[[nodiscard]] int store_file_make_way(struct store *s, struct store_inode *n, uint64_t size);
 /* Delete all chunks of a file that is being removed. If there are many, they are queued, and later commands delete
  * them. */
 void store_file_clear(struct store *s, struct store_inode *n);
@@ -27,8 +27,8 @@ void store_file_clear(struct store *s, struct store_inode *n);
 uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset, uint64_t len);
 /* Find the first hole of a file (if `hole` is set) or its first data, at or after `offset`, which must be within the
  * file. The end of the file counts as a hole. Returns -ENXIO if there is no more data. */
-int store_file_seek(struct store *s, const struct store_inode *n, uint64_t offset, bool hole,
-                    uint64_t *found);
+[[nodiscard]] int store_file_seek(struct store *s, const struct store_inode *n, uint64_t offset,
+                                  bool hole, uint64_t *found);
 /* Replace the content of `n` with that of the large file `from`, without copying it. The caller frees `from`. */
 void store_file_take_content(struct store *s, struct store_inode *n, struct store_inode *from);
 

@@ -7,7 +7,8 @@
 /* Read the record of an inode as it is stored. Operations use store_inode_load() instead, which also accounts for large
  * removals that are still under way. If the inode does not exist, return the error code `absent`. Pass STORE_FAILED as
  * `absent` if a missing inode means that the store is damaged. */
-int store_inode_read(struct store *s, uint64_t ino, int absent, struct store_inode *n);
+[[nodiscard]] int store_inode_read(struct store *s, uint64_t ino, int absent,
+                                   struct store_inode *n);
 void store_inode_save(struct store *s, struct store_inode *n);
 /* Save an inode after an internal change that users cannot see, such as a new zone number. The history does not keep
  * the inode's old value. */
@@ -27,11 +28,12 @@ void store_inode_touch_names(struct store *s, struct store_inode *dir);
 void store_inode_note_removal(struct store *s, const struct store_inode *n);
 
 /* Return 0 if `n` is a regular file, otherwise -EISDIR or -EINVAL. */
-int store_check_regular(const struct store_inode *n);
+[[nodiscard]] int store_check_regular(const struct store_inode *n);
 /* Copy the attributes of the inode `n` to the result of an operation. Returns 0. */
 int store_result_attr(struct fs_result *res, const struct store_inode *n);
 /* Check the condition of an operation that has the flag FS_F_IF_VERSION. If the file `n` does not have the expected
  * version, return RFS_EPRECONDITION, with the file's attributes in *res. `n` is NULL if the file does not exist. */
-int store_check_version(const struct fs_op *op, const struct store_inode *n, struct fs_result *res);
+[[nodiscard]] int store_check_version(const struct fs_op *op, const struct store_inode *n,
+                                      struct fs_result *res);
 
 #endif

@@ -14,7 +14,7 @@ struct store_owners {
 
 /* Check whether `session` may become the owner of the file `n`, which is NULL for a new file. Returns -EMFILE if the
  * session owns too many files, and -EMLINK if the file has too many hard links. */
-int store_owner_check(struct store *s, const struct store_inode *n, uint64_t session);
+[[nodiscard]] int store_owner_check(struct store *s, const struct store_inode *n, uint64_t session);
 /* Make `session` the owner of `n`, so that the file is removed when the session ends. Session 0 removes the owner. */
 void store_owner_set(struct store *s, struct store_inode *n, uint64_t session);
 /* Make the file `n` expire `ttl_s` seconds from now. A `ttl_s` of 0 removes its time to live. */

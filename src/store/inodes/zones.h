@@ -15,7 +15,7 @@ struct store_zones {
 };
 
 /* Decode the table of access rules from s->zones->bytes. Call this after all its records were loaded. */
-int store_zones_decode(struct store *s);
+[[nodiscard]] int store_zones_decode(struct store *s);
 /* Replace the table of access rules by the one in `encoded`. This frees the old table and the cached access levels of
  * all callers. */
 void store_zones_replace(struct store *s, const struct buf *encoded);
@@ -44,10 +44,10 @@ void store_zone_note_nameless(const struct store *s, struct store_inode *n);
 /* Check whether the name of `n` may be removed. Returns -EBUSY if `n` is a directory with its own access rules or
  * history mode, or an ancestor of such a directory. Without this check, a caller with write access to the parent could
  * replace a protected directory with an unprotected one. ops/common/zone_move.h has the exception for admins. */
-int store_zone_check_remove(const struct store *s, const struct store_inode *n);
+[[nodiscard]] int store_zone_check_remove(const struct store *s, const struct store_inode *n);
 /* Check whether `n` may be linked or renamed into the directory `to`. Returns -EXDEV if `to` is in another zone, where
  * different access rules apply. Returns -EBUSY in the same cases as store_zone_check_remove(). */
-int store_zone_check_move(const struct store *s, const struct store_inode *n,
-                          const struct store_inode *to);
+[[nodiscard]] int store_zone_check_move(const struct store *s, const struct store_inode *n,
+                                        const struct store_inode *to);
 
 #endif

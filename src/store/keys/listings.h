@@ -18,8 +18,9 @@ struct store_window {
 
 /* Find and sort the keys of `range`, from a cached listing if possible. q->keys may then contain only the keys that
  * `window` asks for, but *count is the number of keys in the whole range. `range` must not be a single key. */
-int store_listings_search(struct store *s, struct store_search *q, const struct etcd_range *range,
-                          struct store_window window, uint64_t *count);
+[[nodiscard]] int store_listings_search(struct store *s, struct store_search *q,
+                                        const struct etcd_range *range, struct store_window window,
+                                        uint64_t *count);
 
 /* Free the cached listings (sorted key sets) that lag too far behind the store to be brought up to date. */
 void store_listings_trim(struct store *s);

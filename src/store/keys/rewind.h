@@ -20,8 +20,8 @@ struct store_rewind {
  *
  * Returns -ESTALE if events are missing from the watch backlog, or if the client has compacted the revision. Returns
  * -E2BIG if the budget is exhausted. */
-int store_rewind_collect(struct store *s, struct store_rewind *rw, struct store_search *q,
-                         const struct etcd_step *step);
+[[nodiscard]] int store_rewind_collect(struct store *s, struct store_rewind *rw,
+                                       struct store_search *q, const struct etcd_step *step);
 /* Replace the sorted keys that `q` has found by the keys as they were at the revision. The results point into `rw`.
  *
  * A caller that wants only the first n old keys need not search the whole range: the first (n + rw->n_now) current keys

@@ -57,9 +57,10 @@ struct store_search {
 
 /* Find the keys in a range, or all keys below a directory, in any order. Both return -E2BIG if the search needs more
  * work than q->budget allows. */
-int store_search_range(struct store *s, struct store_search *q, const struct etcd_range *range);
-int store_search_dir(struct store *s, struct store_search *q, uint64_t dir, struct fs_str path,
-                     uint64_t since);
+[[nodiscard]] int store_search_range(struct store *s, struct store_search *q,
+                                     const struct etcd_range *range);
+[[nodiscard]] int store_search_dir(struct store *s, struct store_search *q, uint64_t dir,
+                                   struct fs_str path, uint64_t since);
 /* Sort the found keys as the client will see them, that is, with their leading slashes if they have any. */
 void store_search_sort(struct store_search *q);
 /* For callers that fill in the results themselves: remove all results, or append a key with a copy of its path. */
@@ -68,10 +69,10 @@ void store_search_add_key(struct store_search *q, struct fs_str path, struct sto
 struct fs_str store_found_path(const struct store_search *q, const struct store_found *f);
 struct store_key_name store_found_name(const struct store_search *q, const struct store_found *f);
 /* Subtract `cost` from the work that the search may still do. Returns -E2BIG if the budget is spent. */
-int store_search_spend(struct store_search *q, uint64_t cost);
+[[nodiscard]] int store_search_spend(struct store_search *q, uint64_t cost);
 /* Charge the search for reading one key with this many bytes of its value. Returns -E2BIG if the allowance and the
  * budget are spent. */
-int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes);
+[[nodiscard]] int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes);
 void store_search_free(struct store_search *q);
 
 #endif

@@ -7,7 +7,8 @@
 
 /* Read the deepest existing directory on the path of a key. A key that is stored in the hidden table of keys gets the
  * access rules and the quota of this directory. */
-int store_table_load_home(struct store *s, struct fs_str path, struct store_inode *home);
+[[nodiscard]] int store_table_load_home(struct store *s, struct fs_str path,
+                                        struct store_inode *home);
 
 /* Before calling store_table_add() or store_table_move(), check with store_table_lookup() that the key does not exist
  * and can be added. */

@@ -9,12 +9,14 @@
  *
  * Pass STORE_FAILED as `absent` if the inode must exist. A missing inode then means that the store is damaged, and
  * directories of removed trees are read like any other. */
-int store_inode_load(struct store *s, uint64_t ino, int absent, struct store_inode *n);
+[[nodiscard]] int store_inode_load(struct store *s, uint64_t ino, int absent,
+                                   struct store_inode *n);
 /* Read the inode of a directory. Errors: -ENOENT, -ENOTDIR. */
-int store_inode_load_dir(struct store *s, uint64_t ino, struct store_inode *n);
+[[nodiscard]] int store_inode_load_dir(struct store *s, uint64_t ino, struct store_inode *n);
 /* Read the inode of a regular file. Errors: -ESTALE, -EISDIR, -EINVAL. */
-int store_inode_load_regular(struct store *s, uint64_t ino, struct store_inode *n);
+[[nodiscard]] int store_inode_load_regular(struct store *s, uint64_t ino, struct store_inode *n);
 /* Read the inode of a name that store_dir_lookup() has found. */
-int store_inode_load_entry(struct store *s, const struct store_slot *slot, struct store_inode *n);
+[[nodiscard]] int store_inode_load_entry(struct store *s, const struct store_slot *slot,
+                                         struct store_inode *n);
 
 #endif

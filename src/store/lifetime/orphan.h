@@ -14,7 +14,7 @@ uint64_t store_drop_link(struct store *s, struct store_inode *n, uint64_t keep_i
 /* Keep the file `n`, which has no name, until the current command's session closes it or ends. */
 void store_orphan_add(struct store *s, struct store_inode *n);
 /* Returns 1 if `ino` is an unlinked file that the current command's session has open, otherwise 0. */
-int store_orphan_is_ours(struct store *s, uint64_t ino);
+[[nodiscard]] int store_orphan_is_ours(struct store *s, uint64_t ino);
 /* Undo store_orphan_add() for the file `ino`, because the file is being linked into a directory. */
 void store_orphan_forget(struct store *s, uint64_t ino);
 /* Release one unlinked file (orphan) that a session has kept open, or all of them. The files linger for a while, and

@@ -5,7 +5,7 @@
 #include "../records/state.h"
 
 /* Begin and end the changes of a log entry. Both return 0 or the error in s->fail. */
-int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err);
-int store_end(struct store *s, struct rfs_err *err);
+[[nodiscard]] int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err);
+[[nodiscard]] int store_end(struct store *s, struct rfs_err *err);
 
 #endif

@@ -7,6 +7,6 @@
 
 /* Open the database in the directory s->dir. If s->e is NULL, create a storage engine for the database, and assign it
  * to s->e. Otherwise reopen the database with the existing engine. The errors are those of store_open(). */
-int store_database_open(struct store *s, struct rfs_err *err);
+[[nodiscard]] int store_database_open(struct store *s, struct rfs_err *err);
 
 #endif

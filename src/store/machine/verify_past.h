@@ -19,6 +19,6 @@ struct verify_past {
 const char *store_verify_past_record(struct store *s, struct verify_past *v,
                                      const struct store_walk *w);
 /* Compare the sums in `v` with the stored sizes and digests. Call this after all records were checked. */
-int store_verify_past_sums(struct store *s, const struct verify_past *v);
+[[nodiscard]] int store_verify_past_sums(struct store *s, const struct verify_past *v);
 
 #endif

@@ -55,16 +55,18 @@ static inline struct store_name store_name_at(uint64_t dir, const struct store_s
 	                           text, slot->spelling, slot->in_table};
 }
 
-int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot);
+[[nodiscard]] int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name,
+                                   struct store_slot *slot);
 /* Read the directory entry at the position `cookie` in `dir`. Returns 1 if the record exists, otherwise 0. d->name is
  * borrowed until the next record is read. */
-int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d);
+[[nodiscard]] int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie,
+                                struct record_dentry *d);
 /* Like store_walk_next(), for a walk over directory entries (D records). Decodes each entry, and skips the
  * placeholders that removed names have left. */
-int store_dir_next(struct store *s, struct store_walk *w, struct record_dentry *d);
+[[nodiscard]] int store_dir_next(struct store *s, struct store_walk *w, struct record_dentry *d);
 /* Call `each` for the names of a directory, until it returns an error. Returns that error, or 0. */
 typedef int store_dentry_fn(struct store *s, const struct record_dentry *d, void *ctx);
-int store_dir_each(struct store *s, uint64_t dir, store_dentry_fn *each, void *ctx);
+[[nodiscard]] int store_dir_each(struct store *s, uint64_t dir, store_dentry_fn *each, void *ctx);
 /* Read the directory entry `r` that an inode refers to. If it is missing, mark the store as failed and return false. */
 bool store_name_load(struct store *s, struct record_name r, struct store_name_copy *copy);
 /* The first position (cookie) in a directory at which `name` can be stored. Names with the same hash get the following

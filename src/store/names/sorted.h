@@ -29,7 +29,7 @@ void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct 
 /* Call this when the empty directory `dir` is freed. */
 void store_sorted_forget(struct store *s, uint64_t dir);
 
-int store_sorted_load(struct store *s);
+[[nodiscard]] int store_sorted_load(struct store *s);
 /* For store_verify(): check a directory entry (D record) or a record of a trie (J record). Both return NULL, or what is
  * wrong. The first adds 1 to *balance for each name that must be in a trie, and the second subtracts 1 for each name in
  * a trie. So *balance must be 0 after all records. */

@@ -23,8 +23,8 @@ bool store_trie_has(struct store *s, uint64_t root, const struct record_dentry *
 
 /* Call `each` for the strings in a span, in any order, until it returns an error. Returns that error,
  * or 0. `each` must not change the trie. */
-int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store_dentry_fn *each,
-                    void *ctx);
+[[nodiscard]] int store_trie_each(struct store *s, uint64_t root, struct trie_span span,
+                                  store_dentry_fn *each, void *ctx);
 
 /* Check one record of a trie. Returns NULL, or a text that says what is wrong. Sets *is_entry if the record holds a
  * string, and is not a link to another node. */

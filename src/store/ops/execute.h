@@ -6,6 +6,7 @@
 
 /* Execute a change or a read, and return 0 or its error. The error is -EINVAL if the operation is unknown, or newer
  * than the cluster's protocol version. */
-int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res);
+[[nodiscard]] int store_execute(struct store *s, const struct fs_op *op, bool changes,
+                                struct fs_result *res);
 
 #endif

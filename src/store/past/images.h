@@ -29,8 +29,8 @@ static inline enum record_kind store_image_kind(enum record_kind kind)
 
 /* Read the old value (image) that is saved for the record `of` at exactly this history point. Returns 1 if there is
  * one, otherwise 0. The value is borrowed until the next record is read. */
-int store_image_get(struct store *s, struct past_subject of, uint64_t point,
-                    struct record_image *image);
+[[nodiscard]] int store_image_get(struct store *s, struct past_subject of, uint64_t point,
+                                  struct record_image *image);
 /* Whether the engine has this before-image in memory. If not, the current log entry cannot have written it. */
 bool store_image_is_in_memory(struct store *s, struct past_subject of, uint64_t point);
 /* Whether a large old value is saved for the record at this history point. This is cheap: it reads only the small
@@ -38,8 +38,8 @@ bool store_image_is_in_memory(struct store *s, struct past_subject of, uint64_t 
 bool store_image_is_large(struct store *s, struct past_subject of, uint64_t point);
 /* Read the first old value (image) that is saved for the record at or after the history point `point`. Returns 1 if
  * there is one, and sets *found to its point. The value is stored in `copy`. If `image` is NULL, only *found is set. */
-int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
-                     struct record_image *image, uint64_t *found, struct buf *copy);
+[[nodiscard]] int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
+                                   struct record_image *image, uint64_t *found, struct buf *copy);
 
 /* Add a new before-image to a history point, or remove an existing one, and update the sizes. The caller saves `point`.
  * image->value must not point into s->rec. */

@@ -10,15 +10,16 @@
 #define PAST_CURSOR_MAX (UINT64_MAX >> 8)
 
 /* List the files that have changed between two history points (FS_OP_PAST_CHANGES). */
-int store_past_changes(struct store *s, const struct fs_op *op);
+[[nodiscard]] int store_past_changes(struct store *s, const struct fs_op *op);
 /* Estimate how much of the history's space each directory uses (FS_OP_PAST_USAGE). */
-int store_past_usage(struct store *s, const struct fs_op *op);
+[[nodiscard]] int store_past_usage(struct store *s, const struct fs_op *op);
 /* Find (FS_OP_PAST_TRACE) or erase (FS_OP_PAST_DESTROY) the old values of a file, for `raftctl destroy`. */
-int store_past_scan(struct store *s, const struct fs_op *op);
+[[nodiscard]] int store_past_scan(struct store *s, const struct fs_op *op);
 /* Find the first and the last change of a key between two neighbouring history points (model/exact.h). This executes
  * FS_OP_PAST_FIND with FS_F_RECURSIVE or FS_F_EACH. `before` is the newest point at or before the requested time. If
  * that time is after the last change, `before` may represent the current tree (PAST_PENDING). */
-int store_past_gap(struct store *s, const struct fs_op *op, const struct record_point *before);
+[[nodiscard]] int store_past_gap(struct store *s, const struct fs_op *op,
+                                 const struct record_point *before);
 
 /* Whether the client has sent a valid list of inode or content numbers in op->destroy.numbers: at most PAST_NUMBERS_MAX
  * of them, in ascending order. */

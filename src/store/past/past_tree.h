@@ -43,7 +43,7 @@ struct past_inode {
  * A read, unlike a log entry, may pass two more kinds of values:
  * - the log index of the last change, if no history point contains that change yet;
  * - any applied log index, with the bit EXACT_BETWEEN set. */
-int store_past_open(struct store *s, uint64_t point, struct past_tree *t);
+[[nodiscard]] int store_past_open(struct store *s, uint64_t point, struct past_tree *t);
 void store_past_open_same(const struct past_tree *t, struct past_tree *out);
 void store_past_close(struct past_tree *t);
 /* A counter of the work that the engine has done. A read uses it to limit the work for one page. */
@@ -56,42 +56,46 @@ bool store_past_visit_list(struct store *s, struct past_cursor *next, uint64_t w
 
 /* Read a record as it was in the old tree `t`. Its value is borrowed until the next record is read. image->first_change
  * is 0 if the record has not changed since. */
-int store_past_record(struct past_tree *t, struct past_subject of, struct record_image *image);
+[[nodiscard]] int store_past_record(struct past_tree *t, struct past_subject of,
+                                    struct record_image *image);
 /* Read an inode as it was in the old tree `t`. Returns -ENOENT if it did not exist. */
-int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out);
+[[nodiscard]] int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out);
 /* Like store_past_inode(), but `t` may also refer to a log index between two history points. This function then
  * switches `t` to the point that has the inode as it was at that index. Returns RFS_ENOTKEPT if neither point has that
  * version. The lookups of names and paths use this function. */
-int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out);
+[[nodiscard]] int store_past_choose_inode(struct past_tree *t, uint64_t ino,
+                                          struct past_inode *out);
 /* Read the old directory entry at the position `cookie` in `dir`. d->ino is 0 if there was none. d->name is borrowed
  * until the next record is read. */
-int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d);
+[[nodiscard]] int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie,
+                                    struct record_dentry *d);
 /* Find the old directory entry of `name` in `dir`, and its position. Returns -ENOENT if there was none. */
-int store_past_find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
-                           struct record_dentry *d, uint64_t *cookie);
+[[nodiscard]] int store_past_find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
+                                         struct record_dentry *d, uint64_t *cookie);
 /* Whether `file` is an etcd key in the hidden directory .raft/keys, and the history was turned off for the key's path
  * at the time of `t`. For ordinary files, the flag is_unkept of their directory gives this answer. One flag cannot do
  * that for .raft/keys, because its keys belong to many paths. */
 bool store_past_lacks_key(const struct past_tree *t, const struct past_inode *file);
 /* Find `name` in the old directory `dir`. `out` may be the same as `dir`. The errors are -ENOENT, -ENOTDIR, and
  * RFS_ENOTKEPT if the history has not kept the file. */
-int store_past_lookup(struct past_tree *t, const struct past_inode *dir, struct fs_str name,
-                      struct past_inode *out, uint64_t *cookie);
+[[nodiscard]] int store_past_lookup(struct past_tree *t, const struct past_inode *dir,
+                                    struct fs_str name, struct past_inode *out, uint64_t *cookie);
 /* Find a path in the old tree; "" and "/" are the root. The errors are those of store_path_load(), and RFS_ENOTKEPT if
  * the history has not kept the file. */
-int store_past_resolve(struct past_tree *t, struct fs_str path, struct past_inode *out);
+[[nodiscard]] int store_past_resolve(struct past_tree *t, struct fs_str path,
+                                     struct past_inode *out);
 /* Store the old path of a directory in t->dir_path. Returns -ENOENT if no path led to it, or if the path is too long.
  * Returns RFS_ENOTKEPT if the history was off for the directory. */
-int store_past_dir_path(struct past_tree *t, uint64_t dir);
+[[nodiscard]] int store_past_dir_path(struct past_tree *t, uint64_t dir);
 
 /* Append a range of an old regular file, or the target of an old symbolic link, to `out`. Returns RFS_ENOTKEPT if the
  * history has not kept the content, and RFS_EDESTROYED if a user has erased it. */
-int store_past_read(struct past_tree *t, const struct past_inode *file, uint64_t offset,
-                    uint64_t len, struct buf *out);
+[[nodiscard]] int store_past_read(struct past_tree *t, const struct past_inode *file,
+                                  uint64_t offset, uint64_t len, struct buf *out);
 /* Read the record with all extended attributes of an old file. It is empty if the file had none. The errors are those
  * of store_past_read(). */
-int store_past_xattrs(struct past_tree *t, const struct past_inode *file,
-                      struct engine_bytes *record);
+[[nodiscard]] int store_past_xattrs(struct past_tree *t, const struct past_inode *file,
+                                    struct engine_bytes *record);
 
 /* Iterates over records of an old tree, such as the entries of one directory. The keys of these records have the kind
  * and the first number of `from`, and a second number of at least from.second.
@@ -113,7 +117,7 @@ struct past_walk {
 	struct buf copy;
 };
 void store_past_walk_open(struct past_tree *t, struct past_walk *w, struct past_subject from);
-int store_past_walk_next(struct past_walk *w);
+[[nodiscard]] int store_past_walk_next(struct past_walk *w);
 void store_past_walk_close(struct past_walk *w);
 
 #endif

@@ -14,7 +14,7 @@
  * its states to `a`. Returns NULL, or a text that says what is wrong with the record. */
 const char *record_get_ancestors(struct engine_bytes v, uint64_t part, struct ancestry *a);
 
-int store_ancestry_load(struct store *s, struct ancestry *a);
+[[nodiscard]] int store_ancestry_load(struct store *s, struct ancestry *a);
 /* Write and commit the ancestry records that changed since the last save. The engine must have no uncommitted
  * changes. */
 void store_ancestry_save(struct store *s, struct ancestry *a);

@@ -20,7 +20,8 @@ struct store_queue {
 void store_queue_add(struct store_queue *q, uint64_t number);
 /* Find the first item of the queue, which must not be empty. *number gets the second number in the key of its
  * record. */
-int store_queue_first(struct store *s, struct store_queue *q, uint64_t *number);
-int store_queue_load(struct store *s, struct store_queue *q, enum record_kind kind, uint64_t first);
+[[nodiscard]] int store_queue_first(struct store *s, struct store_queue *q, uint64_t *number);
+[[nodiscard]] int store_queue_load(struct store *s, struct store_queue *q, enum record_kind kind,
+                                   uint64_t first);
 
 #endif

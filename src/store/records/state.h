@@ -144,21 +144,23 @@ int store_fail(struct store *s, int code, const char *fmt, ...)
  * `what`. */
 int store_fail_record(struct store *s, struct engine_bytes key, const char *what);
 /* Copy the store's error from s->fail to `err`, and return its code. */
-int store_give_failure(const struct store *s, struct rfs_err *err);
+[[nodiscard]] int store_give_failure(const struct store *s, struct rfs_err *err);
 
 /* Begin and end the log entry at `pos`. store_state_end_entry() returns store_status(). If the store has
  * failed, the entry does not count as applied. */
 void store_state_begin_entry(struct store *s, struct raft_pos pos);
-int store_state_end_entry(struct store *s);
+[[nodiscard]] int store_state_end_entry(struct store *s);
 
 /* The hash of a record. The store's digest is the sum of the hashes of its records, without the main record (M). */
 uint64_t store_weight(struct engine_bytes key, struct engine_bytes value);
 
 /* Read a record. Returns 1 if it exists, otherwise 0. *value is borrowed until the next store_state_…() call. */
-int store_state_get(struct store *s, const struct record_key *k, struct engine_bytes *value);
+[[nodiscard]] int store_state_get(struct store *s, const struct record_key *k,
+                                  struct engine_bytes *value);
 /* Like store_state_get(), but without caching the record's hash for a later change. Use this for the records of the
  * history. */
-int store_state_peek(struct store *s, const struct record_key *k, struct engine_bytes *value);
+[[nodiscard]] int store_state_peek(struct store *s, const struct record_key *k,
+                                   struct engine_bytes *value);
 /* Write a record, or delete it. `p` must not point to a value that was read from the store. Errors
  * are stored in s->fail. */
 void store_state_put(struct store *s, const struct record_key *k, const void *p, size_t len);
@@ -173,8 +175,8 @@ void store_state_forget(struct store *s);
 /* Call this for a key that was never used. The next store_state_put() then need not search for it. */
 void store_state_assume_absent(struct store *s, const struct record_key *k);
 /* Read and write a record that is a struct of 64-bit numbers. Reading returns 1, or 0 if the record does not exist. */
-int store_state_get_numbers(struct store *s, const struct record_key *k, void *numbers,
-                            size_t bytes);
+[[nodiscard]] int store_state_get_numbers(struct store *s, const struct record_key *k,
+                                          void *numbers, size_t bytes);
 void store_state_add_numbers(struct store *s, const struct record_key *k, const void *numbers,
                              size_t bytes);
 void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
@@ -205,13 +207,13 @@ void store_walk_open(struct store *s, struct store_walk *w, const struct record_
  * least `from`. */
 void store_walk_range(struct store *s, struct store_walk *w, enum record_kind kind, uint64_t first,
                       uint64_t from);
-int store_walk_next(struct store *s, struct store_walk *w);
+[[nodiscard]] int store_walk_next(struct store *s, struct store_walk *w);
 void store_walk_close(struct store_walk *w);
 /* Call `each` for all records whose keys start with `prefix`. `each` returns NULL, or a text that
  * says what is wrong with the record; then the walk ends with an error. store_open() builds the
  * tables in memory in this way, with the store_…_load() function of each part. */
 typedef const char *store_record_fn(struct store *s, const struct store_walk *w, void *ctx);
-int store_each_record(struct store *s, const struct record_key *prefix, store_record_fn *each,
-                      void *ctx);
+[[nodiscard]] int store_each_record(struct store *s, const struct record_key *prefix,
+                                    store_record_fn *each, void *ctx);
 
 #endif

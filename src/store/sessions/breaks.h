@@ -8,6 +8,7 @@
 void store_breaks_note(struct store *s, const struct lock_file *f);
 
 /* Returns 0, -EINVAL, or RFS_ELOCKLOST with its data in s->out. */
-int store_breaks_check_fence(struct store *s, const struct fs_op *op, struct fs_result *res);
+[[nodiscard]] int store_breaks_check_fence(struct store *s, const struct fs_op *op,
+                                           struct fs_result *res);
 
 #endif

@@ -18,13 +18,13 @@ bool lock_is_mapped_by_other(struct store *s, const struct lock_file *f,
                              const struct record_lock *ask);
 /* Execute FS_OP_LOCK_MAP: record that `session` has mapped a file on which it holds a byte-range lock. Returns -ENOLCK
  * if another session has done the same first. */
-int lock_map(struct store *s, const struct lock_file *f, uint64_t session);
+[[nodiscard]] int lock_map(struct store *s, const struct lock_file *f, uint64_t session);
 
 /* Grant the lock request `ask`. If that is impossible and `wait` is set, queue the request. Returns 0, RFS_EWAITING,
  * -EAGAIN, -EDEADLK or -ENOLCK, as the operation LOCK does. If a flock(2) lock cannot be converted immediately, the old
  * lock is released, even if the result is -EAGAIN. */
-int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool wait,
-             struct fs_result *res);
+[[nodiscard]] int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool wait,
+                           struct fs_result *res);
 /* lock_give_up() unlocks a range of a file. lock_cancel() cancels the waiting request `l`. lock_break() removes all
  * locks on a file, and returns their number. Each then grants the waiting requests that have become possible. */
 void lock_give_up(struct store *s, struct lock_file *f, struct record_lock range);
@@ -39,6 +39,6 @@ void store_locks_suspend_session(struct store *s, uint64_t session);
 void store_locks_inherit(struct store *s, uint64_t suspended, raft_index since, uint64_t heir);
 
 /* For store_verify(): check that no held locks conflict, and that no waiting request could be granted. */
-int store_locks_verify(struct store *s);
+[[nodiscard]] int store_locks_verify(struct store *s);
 
 #endif

@@ -23,8 +23,8 @@ struct store_entry_ticket {
 /* Call this before a command is executed, to detect a repeated command or an ended session. If it returns 1, execute
  * the command, and then call store_session_leave(), which stores the reply. Otherwise do not execute the command: the
  * return value is its result code, and *res is its reply. */
-int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_result *res,
-                        struct store_entry_ticket *t);
+[[nodiscard]] int store_session_enter(struct store *s, const struct store_cmd *cmd,
+                                      struct fs_result *res, struct store_entry_ticket *t);
 void store_session_leave(struct store *s, const struct store_cmd *cmd, const struct fs_result *res,
                          const struct store_entry_ticket *t);
 
@@ -56,7 +56,7 @@ void store_session_free_all(struct store *s);
 
 /* Erase the data, which may include old values of keys, from up to `most` stored replies. Begins at the cursor `next`.
  * Returns 1 if no replies are left. Otherwise returns 0, and `next` is where to continue. */
-int store_replies_scrub(struct store *s, struct past_cursor *next, uint64_t most);
+[[nodiscard]] int store_replies_scrub(struct store *s, struct past_cursor *next, uint64_t most);
 /* Find the session behind the etcd lease that `op` (FS_OP_ETCD_LEASE or FS_OP_ETCD_KEEP_ALIVE) refers to. Returns 0 if
  * there is none. */
 uint64_t store_session_of_lease_read(const struct store *s, const struct fs_op *op);

@@ -7,11 +7,11 @@
 
 #define STORE_IMPORT_SUFFIX ".import" /* suffix of the directory that receives a Raft snapshot */
 
-int store_place_path(const char *dir, const char *suffix, char out[STORE_PATH_MAX],
-                     struct rfs_err *err);
-int store_place_remove(const char *dir, const char *suffix, struct rfs_err *err);
+[[nodiscard]] int store_place_path(const char *dir, const char *suffix, char out[STORE_PATH_MAX],
+                                   struct rfs_err *err);
+[[nodiscard]] int store_place_remove(const char *dir, const char *suffix, struct rfs_err *err);
 /* If the process crashed while a received Raft snapshot replaced the old store, complete the
  * replacement. Call this before the engine opens `dir`. */
-int store_place_recover(const char *dir, struct rfs_err *err);
+[[nodiscard]] int store_place_recover(const char *dir, struct rfs_err *err);
 
 #endif

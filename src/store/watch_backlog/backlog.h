@@ -17,7 +17,7 @@ void store_backlog_lend(struct store *s, struct store *reader, raft_index from);
 /* Returns a summary of the keys that have changed before store_history_start(), where the watch backlog begins. The
  * events of these changes are already evicted. The summary may also include some later changes. */
 const struct summary *store_backlog_summary(struct store *s);
-int store_backlog_load(struct store *s);
+[[nodiscard]] int store_backlog_load(struct store *s);
 /* Write the watch backlog to the engine. The engine must have no uncommitted changes. */
 void store_backlog_save(struct store *s, bool is_stopping);
 void store_backlog_free(struct store *s);

@@ -5,6 +5,6 @@
 #include "../records/state.h"
 
 /* Execute FS_OP_ETCD_COMPACT for the caller of the current log entry. */
-int store_compact(struct store *s, raft_index revision);
+[[nodiscard]] int store_compact(struct store *s, raft_index revision);
 
 #endif

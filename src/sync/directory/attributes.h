@@ -17,8 +17,8 @@ struct copy_owner {
 uint32_t attributes_limit_group(uint32_t mode);
 /* Convert the owners and modes of `files` from those in the cluster to those that the files get on this host. Errors:
  * -errno. */
-int attributes_localize(struct manifest *files, const struct state_dir *s, const struct copies *c,
-                        struct copy_owner owner);
+[[nodiscard]] int attributes_localize(struct manifest *files, const struct state_dir *s,
+                                      const struct copies *c, struct copy_owner owner);
 /* Call this if a version contains the directory `dir`, but the user already has a directory at that path on this host.
  * `local` is the owner and mode of the user's directory. The function sets dir->is_borrowed, so that sync leaves that
  * owner and mode unchanged.

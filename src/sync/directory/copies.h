@@ -49,12 +49,12 @@ struct copies {
 };
 
 /* Load the copies from the state file `fd`. Call copies_free() even if this fails. */
-int copies_open(struct copies *c, int fd);
+[[nodiscard]] int copies_open(struct copies *c, int fd);
 void copies_free(struct copies *c);
-int copies_commit(struct copies *c);
+[[nodiscard]] int copies_commit(struct copies *c);
 /* Call copies_commit(), and erase all data in the state file that no copy refers to. Then preallocate disk space for a
  * rollback, as far as the disk allows. */
-int copies_sweep(struct copies *c);
+[[nodiscard]] int copies_sweep(struct copies *c);
 
 struct copy *copies_find(struct copies *c, uint64_t number); /* NULL if no copy has that number */
 /* Returns the files of a copy, or an empty manifest if no copy has that number. */
@@ -69,13 +69,13 @@ const struct entry *copies_find_stamp(const struct copies *c, const struct entry
 const struct entry *copies_find_contents(const struct copies *c, const struct entry *e);
 
 /* Add a copy, replacing any copy with the same number. Takes ownership of `files`, even on failure. */
-int copies_add(struct copies *c, uint64_t number, struct manifest *files);
+[[nodiscard]] int copies_add(struct copies *c, uint64_t number, struct manifest *files);
 /* Like copies_add(), but reads the contents of the files from the local directory `top`. Returns -EAGAIN if the
  * contents of a file in `top` no longer match its entry in `files`. */
-int copies_import(struct copies *c, uint64_t number, struct manifest *files, int top);
+[[nodiscard]] int copies_import(struct copies *c, uint64_t number, struct manifest *files, int top);
 /* Verify the contents that the state file stores for the file `e`. If they are damaged, read them again from the file
  * with the same path below the local directory `top`. */
-int copies_heal(struct copies *c, const struct entry *e, int top);
+[[nodiscard]] int copies_heal(struct copies *c, const struct entry *e, int top);
 /* Returns whether the stored versions with the numbers `newer` and `older` have identical files. If so, `older` takes
  * over the metadata hashes (entry.stamp) of `newer`. If `older` kept its outdated hashes, the next download would fetch
  * unchanged files again. */

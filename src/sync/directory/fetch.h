@@ -15,9 +15,9 @@ struct fetch {
 };
 
 /* Fill f->files with the paths and types of the version's files. */
-int fetch_names(struct fetch *f, struct rfs_err *err);
+[[nodiscard]] int fetch_names(struct fetch *f, struct rfs_err *err);
 /* Download the contents of the files into sync's state file (pack.h). Also record in f->files which owner and mode each
  * file gets on this host. Errors: those of sync_tree_read(), and disk errors. */
-int fetch_contents(struct fetch *f, struct copy_owner owner, struct rfs_err *err);
+[[nodiscard]] int fetch_contents(struct fetch *f, struct copy_owner owner, struct rfs_err *err);
 
 #endif

@@ -51,7 +51,7 @@ bool entry_contains(const struct entry *dir, const char *path);
 
 /* Write `m` to the state file, in pages of several entries. `base` is a manifest that is already stored. Pages that `m`
  * has in common with `base` are shared, and are not written again. */
-int manifest_save(struct manifest *m, const struct manifest *base, struct pack *p);
-int manifest_load(struct manifest *m, struct blob last_page, const struct pack *p);
+[[nodiscard]] int manifest_save(struct manifest *m, const struct manifest *base, struct pack *p);
+[[nodiscard]] int manifest_load(struct manifest *m, struct blob last_page, const struct pack *p);
 
 #endif

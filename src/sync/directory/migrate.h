@@ -19,8 +19,8 @@
 bool migrate_is_due(const struct state_dir *s);
 /* Convert the local directory and its state from the layout of release 1.1.0. The caller must hold the lock
  * STATE_WRITER. Errors: -errno. */
-int migrate_dir(struct view *v);
+[[nodiscard]] int migrate_dir(struct view *v);
 /* Read this host's status report, as release 1.1.0 stored it, into v->copies.report. Converts nothing. */
-int migrate_read_report(struct view *v);
+[[nodiscard]] int migrate_read_report(struct view *v);
 
 #endif

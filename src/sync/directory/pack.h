@@ -51,11 +51,11 @@ void blobs_add(struct blobs *list, struct blob b);
 /* Read the newest root record of the file `fd` into `root`. If the file is new, `root` stays empty. If this function
  * returns RFS_ECORRUPT, `p` can still be used, as an empty pack. Returns RFS_EVERSION if a later release wrote the
  * file. */
-int pack_open(struct pack *p, int fd, struct buf *root);
+[[nodiscard]] int pack_open(struct pack *p, int fd, struct buf *root);
 void pack_close(struct pack *p);
 /* Make the new blobs and the root record `root` durable. The first commit allocates the disk space for the root
  * records. Later commits overwrite that space, so they normally succeed on a full disk. */
-int pack_commit(struct pack *p, const struct buf *root);
+[[nodiscard]] int pack_commit(struct pack *p, const struct buf *root);
 
 /* A blob that is being written. */
 struct pack_writer {
@@ -69,13 +69,13 @@ struct pack_writer pack_begin(struct pack *p, uint64_t size);
 disk_take_fn pack_write;
 /* Pass the contents of a blob to `take`, which may be NULL. The hash is verified at the end, so RFS_ECORRUPT can be
  * returned after `take` has received the data. */
-int pack_read(const struct pack *p, struct blob b, disk_take_fn *take, void *ctx);
-int pack_read_whole(const struct pack *p, struct blob b, struct buf *out);
+[[nodiscard]] int pack_read(const struct pack *p, struct blob b, disk_take_fn *take, void *ctx);
+[[nodiscard]] int pack_read_whole(const struct pack *p, struct blob b, struct buf *out);
 
 /* Treat all space outside the blobs in `used` as free. The list must include every blob that the committed root record
  * refers to, directly or through other blobs. Call this after pack_open(), before any write. Sorts `used`. */
 void pack_set_used(struct pack *p, struct blobs *used);
-int pack_sweep(const struct pack *p); /* erases all data in the free space */
-int pack_set_reserve(struct pack *p, uint64_t bytes);
+[[nodiscard]] int pack_sweep(const struct pack *p); /* erases all data in the free space */
+[[nodiscard]] int pack_set_reserve(struct pack *p, uint64_t bytes);
 
 #endif

@@ -13,7 +13,7 @@ struct preview {
 
 /* Move the calling process, which must be a child of sync, into the preview's mount namespace. If sync does not run as
  * root, the process also enters a user namespace, in which sudo does not work. Returns 0 or -errno. */
-int preview_enter(const struct preview *p);
+[[nodiscard]] int preview_enter(const struct preview *p);
 bool preview_is_possible(const struct preview *p);
 
 #endif

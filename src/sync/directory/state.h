@@ -42,24 +42,25 @@ struct state_dir {
 };
 
 /* Find or create the state directory. Also creates `dir` and its parents. Errors: RFS_ECONFIG, -errno. */
-int state_open(struct state_dir *s, const char *dir, bool wants_in_place, struct rfs_err *err);
+[[nodiscard]] int state_open(struct state_dir *s, const char *dir, bool wants_in_place,
+                             struct rfs_err *err);
 void state_close(struct state_dir *s);
 /* Reopen s->dir_fd, and recreate the directory s->dir if it is missing. Returns -EXDEV if something was mounted on
  * s->dir. */
-int state_reopen_dir(struct state_dir *s);
+[[nodiscard]] int state_reopen_dir(struct state_dir *s);
 /* Switch the local directory DIR to in-place updates. This function moves the state directory next to DIR, as
  * .NAME.raftctl-sync-in-place, where NAME is the last component of DIR's path. If the state directory is inside DIR and
  * cannot be moved, that is not an error: a state directory inside DIR also selects in-place updates. */
-int state_share(struct state_dir *s);
+[[nodiscard]] int state_share(struct state_dir *s);
 /* Copy the open file `from` to a new file, and rename the copy over the state file. If another user owned the old state
  * file and still has it open, that descriptor gives no access to the new file. After this call, the caller must reopen
  * and lock the state file. */
-int state_replace_file(const struct state_dir *s, int from);
+[[nodiscard]] int state_replace_file(const struct state_dir *s, int from);
 /* Remove the directories that state_open() created, unless they contain files of the user. */
 void state_remove_new(const struct state_dir *s);
 
 bool state_has_other_owner(const struct state_dir *s);
-int state_refuse_other_owner(const struct state_dir *s, struct rfs_err *err);
+[[nodiscard]] int state_refuse_other_owner(const struct state_dir *s, struct rfs_err *err);
 
 /* Whether s->dir and s->path still lead to the open state. A removal, a mount or an unmount ends that. */
 bool state_is_at_path(const struct state_dir *s);
@@ -67,7 +68,7 @@ bool state_is_at_path(const struct state_dir *s);
 /* Whether a name in the local directory is reserved for sync's bookkeeping or for the file system (lost+found). */
 bool state_is_reserved(const char *name);
 /* Create an empty directory with mode 0700 in the state directory. Returns a descriptor, or -errno. */
-int state_make_dir(const struct state_dir *s, const char *name);
+[[nodiscard]] int state_make_dir(const struct state_dir *s, const char *name);
 
 /* The locks with which sync processes coordinate. Each is an fcntl(2) lock on one byte of the state file, and the enum
  * value is that byte's offset. Child processes do not inherit these locks. */
@@ -81,12 +82,13 @@ enum state_lock {
 };
 
 /* Returns 0, -EAGAIN if another process holds the lock, or another -errno. */
-int state_lock(const struct state_dir *s, enum state_lock lock);
+[[nodiscard]] int state_lock(const struct state_dir *s, enum state_lock lock);
 /* Whether another process holds `lock`. */
 bool state_is_locked(const struct state_dir *s, enum state_lock lock);
 
 /* If `rc` is not 0, set `err` to "cannot VERB DIR: REASON". Returns `rc`. */
-int state_explain(const struct state_dir *s, int rc, const char *verb, struct rfs_err *err);
+[[nodiscard]] int state_explain(const struct state_dir *s, int rc, const char *verb,
+                                struct rfs_err *err);
 void state_log(const struct state_dir *s, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
 

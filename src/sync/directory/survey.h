@@ -10,8 +10,8 @@
  *
  * All entries are listed, but the contents of a file or directory are read only if its path is in `copies` (the stored
  * versions) or in `wanted`. `wanted` may be NULL. If `copies` is NULL, everything is read. Errors: -errno. */
-int survey_take(struct manifest *found, int top, const struct copies *copies,
-                const struct manifest *wanted);
+[[nodiscard]] int survey_take(struct manifest *found, int top, const struct copies *copies,
+                              const struct manifest *wanted);
 
 /* A planned change of the local directory, from the files in `found` to those in `wanted`. */
 struct change {

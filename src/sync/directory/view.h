@@ -31,7 +31,7 @@ struct view {
 	bool has_changed; /* sync has changed the local directory since view_open() */
 };
 
-int view_open(struct view *v);
+[[nodiscard]] int view_open(struct view *v);
 void view_close(struct view *v); /* call this even if view_open() failed */
 
 bool view_is_empty(const struct view *v);
@@ -42,11 +42,11 @@ bool view_is_foreign(const struct view *v);
 /* Whether the user must agree before sync moves the files of the local directory to a backup. That is so if
  * view_is_foreign() is true, unless --force is set or every path in the directory belongs to the current version. */
 bool view_needs_consent(struct view *v);
-int view_survey(struct view *v);
+[[nodiscard]] int view_survey(struct view *v);
 /* Returns the change that turns the local directory, as view_survey() last found it, into the tree `wanted`. */
 struct change view_plan(struct view *v, const struct manifest *wanted);
 /* Record the local directory as sync's own. If it was not, it gets the owner and mode that `files` has for it. */
-int view_take_dir(struct view *v, const struct manifest *files);
+[[nodiscard]] int view_take_dir(struct view *v, const struct manifest *files);
 /* Whether a program may load files as soon as they appear in the local directory. Call view_survey() first. */
 bool view_may_be_watched(const struct view *v);
 
@@ -58,6 +58,7 @@ enum view_purpose {
 };
 /* Put the files of the stored version `copy` into the local directory. If `copy` is 0 and no stored version has that
  * number, restore the files that the user had there before the first sync. */
-int view_show(struct view *v, uint64_t copy, enum view_purpose purpose, struct rfs_err *err);
+[[nodiscard]] int view_show(struct view *v, uint64_t copy, enum view_purpose purpose,
+                            struct rfs_err *err);
 
 #endif

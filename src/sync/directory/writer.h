@@ -25,9 +25,9 @@ struct writer {
 };
 
 /* Update w->dir in place, with one rename for each file. Errors: -errno, RFS_ECORRUPT. */
-int writer_update(struct writer *w);
+[[nodiscard]] int writer_update(struct writer *w);
 /* Build the wanted tree in the empty directory `to`. Unchanged files become hard links to those in w->dir, and
  * directories get the extended attributes of those in w->dir. */
-int writer_build(struct writer *w, int to);
+[[nodiscard]] int writer_build(struct writer *w, int to);
 
 #endif

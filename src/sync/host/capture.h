@@ -14,7 +14,7 @@ struct capture {
 
 /* Create the pipe. Returns its write end for the command, or -1. The caller closes that descriptor. The output is
  * collected in `text`, which must stay valid until capture_end(). */
-int capture_begin(struct capture *c, char *text, size_t size);
+[[nodiscard]] int capture_begin(struct capture *c, char *text, size_t size);
 /* Run the event loop once, like runner_turn(), and read any new output of the command. */
 void capture_turn(struct capture *c, struct connection *connection, uint64_t ms);
 /* NUL-terminate the captured text. Call this after the command has exited.

@@ -9,10 +9,10 @@
  * confirmation if sync would replace the user's own files.
  * Errors: RFS_ECONFIG; -EBUSY: another sync manages DIR; -EALREADY (only with --prepare): another sync has already
  * prepared DIR; -errno. */
-int claim_dir(struct machine *m, struct rfs_err *err);
+[[nodiscard]] int claim_dir(struct machine *m, struct rfs_err *err);
 /* Verify the versions that sync has stored on this host, and repair or discard damaged ones. Then fill the local
  * directory DIR with the last version that passed its test on this host. */
-int claim_restore_dir(struct machine *m, struct rfs_err *err);
+[[nodiscard]] int claim_restore_dir(struct machine *m, struct rfs_err *err);
 /* Undo claim_dir(). Call this even if claim_dir() failed. */
 void claim_release_dir(struct machine *m);
 

@@ -22,8 +22,8 @@ struct sync_connection {
 
 /* Connect the caller to the cluster. If it is already connected, reconnect only if sync_connection_refresh() has asked
  * for that. Errors: those of connection_open(). */
-int sync_connection_open(struct sync_connection *c, const struct sync_caller *caller,
-                         struct rfs_err *err);
+[[nodiscard]] int sync_connection_open(struct sync_connection *c, const struct sync_caller *caller,
+                                       struct rfs_err *err);
 /* Call this regularly, to load a renewed certificate. Returns true if the cluster file or the TLS files have changed in
  * a way that requires a new client. The caller must then stop using the old client, and call sync_connection_open(). */
 bool sync_connection_refresh(struct sync_connection *c, const struct sync_caller *caller);

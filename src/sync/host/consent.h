@@ -12,11 +12,12 @@ struct consent {
 	struct view *view;
 };
 
-int consent_to_foreign_dir(const struct consent *c, struct rfs_err *err);
-int consent_to_other_key(const struct consent *c, struct rfs_err *err);
+[[nodiscard]] int consent_to_foreign_dir(const struct consent *c, struct rfs_err *err);
+[[nodiscard]] int consent_to_other_key(const struct consent *c, struct rfs_err *err);
 /* For --in-place: check whether the files in `wanted` would replace files that other programs have put into the local
  * directory. If they would, ask the user for permission. But if sync has already installed a version in that directory,
  * fail with -EEXIST instead of asking. */
-int consent_to_names(const struct consent *c, const struct manifest *wanted, struct rfs_err *err);
+[[nodiscard]] int consent_to_names(const struct consent *c, const struct manifest *wanted,
+                                   struct rfs_err *err);
 
 #endif

@@ -39,7 +39,7 @@ struct probe_result {
 
 /* Probe the targets repeatedly, until the counts in plan->needed are reached or plan->limit_ms has passed. Runs the
  * event loop. Returns RFS_ENOQUORUM on a timeout; `result` is valid in either case. */
-int probes_run(struct connection *c, const struct probe_plan *plan, struct probe_result *result,
-               struct rfs_err *err);
+[[nodiscard]] int probes_run(struct connection *c, const struct probe_plan *plan,
+                             struct probe_result *result, struct rfs_err *err);
 
 #endif

@@ -23,6 +23,6 @@ struct reach {
  * reach_check() sets `err` only on failure, and a failure takes about 5 s. reach_note() takes 10 s or more if new
  * connections are already blocked. */
 void reach_note(struct reach *r, struct connection *c);
-int reach_check(const struct reach *r, struct connection *c, struct rfs_err *err);
+[[nodiscard]] int reach_check(const struct reach *r, struct connection *c, struct rfs_err *err);
 
 #endif

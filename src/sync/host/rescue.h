@@ -13,7 +13,7 @@ struct rescuer {
 };
 
 /* Start a rescuer, unless one is already running. It runs the commands of `steps`. Returns 0 or -errno. */
-int rescuer_start(struct rescuer *r, struct view *view, const struct steps *steps);
+[[nodiscard]] int rescuer_start(struct rescuer *r, struct view *view, const struct steps *steps);
 void rescuer_dismiss(struct rescuer *r);
 
 #endif

@@ -35,18 +35,20 @@ bool steps_must_abort(const struct steps *s);
 /* These functions implement callbacks of struct sync_shell (sync/shell.h). `version` is the version number that users
  * see for the synced files. If `preview` is not NULL, the --check command runs in the private mount namespace that
  * `preview` describes (directory/preview.h). */
-int steps_check(struct steps *s, uint64_t version, const struct preview *preview,
-                struct rfs_err *err);
-int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose, struct rfs_err *err);
-int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purpose,
-                       struct rfs_err *err);
+[[nodiscard]] int steps_check(struct steps *s, uint64_t version, const struct preview *preview,
+                              struct rfs_err *err);
+[[nodiscard]] int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose,
+                               struct rfs_err *err);
+[[nodiscard]] int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purpose,
+                                     struct rfs_err *err);
 void steps_show_health_output(struct steps *s);
 enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose,
                                     struct rfs_err *err);
 bool steps_was_stopped_by_user(const struct steps *s);
-int steps_start_service(struct steps *s, struct rfs_err *err);
+[[nodiscard]] int steps_start_service(struct steps *s, struct rfs_err *err);
 /* Reload the service after an unfinished test, when the local directory has the last good version again. If the service
  * `was_running` before the test, also start its unit if that has failed. A stopped unit stays stopped. */
-int steps_reload_good(struct steps *s, uint64_t version, bool was_running, struct rfs_err *err);
+[[nodiscard]] int steps_reload_good(struct steps *s, uint64_t version, bool was_running,
+                                    struct rfs_err *err);
 
 #endif

@@ -17,7 +17,7 @@ struct volume {
  *
  * With --once or --prepare, the wait ends after --timeout; see boot_wait_for_unit() for an exception during the boot.
  * Returns -ENODEV on failure, or if a signal interrupts the wait. */
-int volume_wait(struct volume *v, const struct sync_caller *caller, const struct sync_request *r,
-                struct rfs_err *err);
+[[nodiscard]] int volume_wait(struct volume *v, const struct sync_caller *caller,
+                              const struct sync_request *r, struct rfs_err *err);
 
 #endif

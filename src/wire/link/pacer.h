@@ -76,8 +76,8 @@ void pacer_report_progress(struct buf *out);
  * for the caller to do with it, or the error RFS_EPROTO or RFS_ECORRUPT.
  * When the last piece of a large frame arrives, *f is replaced by the reassembled frame. Its bytes are then in `whole`,
  * which the caller must free. */
-int pacer_receive(struct pacer *p, struct frame *f, struct buf *whole, struct buf *out,
-                  uint64_t now_ms, struct rfs_err *err);
+[[nodiscard]] int pacer_receive(struct pacer *p, struct frame *f, struct buf *whole,
+                                struct buf *out, uint64_t now_ms, struct rfs_err *err);
 /* Memory allocated for partly received frames. */
 size_t pacer_incomplete_bytes(const struct pacer *p);
 

@@ -17,6 +17,6 @@ bool ctl_find_user(const char *name, uint32_t *uid);
 bool ctl_find_group(const char *name, uint32_t *gid);
 
 /* Fill `m` from the umask and the options --mode and --owner. Returns 0, or an exit code after printing an error. */
-int ctl_modes_take(const struct ctl *ctl, struct cluster_modes *m);
+[[nodiscard]] int ctl_modes_take(const struct ctl *ctl, struct cluster_modes *m);
 
 #endif

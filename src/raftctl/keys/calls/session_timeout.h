@@ -8,6 +8,6 @@
 
 /* Set the client's session timeout from --session-timeout, if that is given. Returns 0, or an exit code after printing
  * an error. */
-int session_timeout_take(struct ctl *ctl);
+[[nodiscard]] int session_timeout_take(struct ctl *ctl);
 
 #endif

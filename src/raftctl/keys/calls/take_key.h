@@ -19,15 +19,15 @@ enum ctl_key_use {
 /* If *text is a path in a mount, point *text to its key, which is valid until the next call. The top directory becomes
  * "/". Also refuses a key that the user probably did not mean, but does not check the key's syntax. Returns 0, or an
  * exit code after printing an error. */
-int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use);
+[[nodiscard]] int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use);
 
 /* Like ctl_take_key(), for the command's operand number `operand`, which names a file or directory. Copies the key to
  * `key`, without slashes at its ends. If the operand is missing, `key` is "", the top directory. */
-int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1]);
+[[nodiscard]] int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1]);
 
 /* Returns 0 if `text` is a valid key. Otherwise prints an error and returns an exit code. */
-int ctl_check_key(const struct ctl *ctl, const char *text);
+[[nodiscard]] int ctl_check_key(const struct ctl *ctl, const char *text);
 /* Like ctl_check_key(), but also refuses the reserved keys below .raft. */
-int ctl_check_new_key(const struct ctl *ctl, const char *text);
+[[nodiscard]] int ctl_check_new_key(const struct ctl *ctl, const char *text);
 
 #endif

@@ -4,6 +4,6 @@
 
 struct ctl;
 
-int lock_run_program(struct ctl *ctl); /* returns the exit code */
+[[nodiscard]] int lock_run_program(struct ctl *ctl); /* returns the exit code */
 
 #endif

@@ -28,10 +28,11 @@ struct watch_state {
  * it; index 0 becomes the cluster's next index. If the file belongs to another cluster or prefix,
  * `next` becomes the cluster's next index, and s->saved.index stays 0. Prints errors, and returns
  * an exit code. */
-int watch_state_open(struct watch_state *s, struct ctl *ctl, struct fs_str prefix,
-                     struct watch_pos *next);
+[[nodiscard]] int watch_state_open(struct watch_state *s, struct ctl *ctl, struct fs_str prefix,
+                                   struct watch_pos *next);
 /* Replace the file atomically, and sync it. Prints errors, and returns an exit code. */
-int watch_state_save(struct watch_state *s, const struct ctl *ctl, struct watch_pos next);
+[[nodiscard]] int watch_state_save(struct watch_state *s, const struct ctl *ctl,
+                                   struct watch_pos next);
 /* Whether to save `next`, although the watch has had no change since the last save. */
 bool watch_state_is_outdated(const struct watch_state *s, struct watch_pos next);
 /* Whether any watch has made change `i` by saving its state. A watch with a state must skip such changes.

@@ -11,6 +11,7 @@ store_op_fn store_op_access_set, store_op_access_get;
 bool store_may_begin_zone(const struct store *s, const struct fs_op *op);
 /* Apply an encoded list of group membership changes (struct access_change). The results are those of
  * FS_OP_GROUPS_SET. */
-int store_change_groups(struct store *s, const void *changes, size_t len, struct fs_result *res);
+[[nodiscard]] int store_change_groups(struct store *s, const void *changes, size_t len,
+                                      struct fs_result *res);
 
 #endif

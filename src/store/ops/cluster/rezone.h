@@ -18,7 +18,7 @@ struct store_rezoning {
 
 /* Install a new table of access rules, with the rules and group members of `draft`. Sorts the lists in `draft`. Sets
  * *changed to 1 if the table changed, otherwise to 0. The errors are those of FS_OP_ACCESS_SET. */
-int store_rezone(struct store *s, struct access_table *draft, const struct store_rezoning *at,
-                 uint64_t *changed);
+[[nodiscard]] int store_rezone(struct store *s, struct access_table *draft,
+                               const struct store_rezoning *at, uint64_t *changed);
 
 #endif

@@ -9,6 +9,6 @@
  * of steps, as a transaction does, res->value is the number of the refused step. */
 store_op_fn store_permit;
 /* Refuse the operation: encode the reason `why` as its result in `res`, and return -EACCES. */
-int store_refuse(struct store *s, struct access_refusal why, struct fs_result *res);
+[[nodiscard]] int store_refuse(struct store *s, struct access_refusal why, struct fs_result *res);
 
 #endif

@@ -26,14 +26,14 @@ struct store_subtree {
 /* Find the directory `top` and the inodes below it. This includes the etcd keys below its path that are stored in the
  * hidden table of keys. Returns -E2BIG if there are more than STORE_QUOTA_TAGGED_MAX inodes. Call store_subtree_free()
  * also after an error. */
-int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all);
+[[nodiscard]] int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all);
 void store_subtree_free(struct store_subtree *all);
 /* Read the inode all->at[i]. Read the inodes in the order of `i`, because this function prefetches the
  * following ones. */
-int store_subtree_load(struct store *s, const struct store_subtree *all, size_t i,
-                       struct store_inode *n);
+[[nodiscard]] int store_subtree_load(struct store *s, const struct store_subtree *all, size_t i,
+                                     struct store_inode *n);
 /* Check whether the collected tree can get access rules of its own (if all->within_zone is set) or a quota (if not).
  * Returns -EXDEV if a file also has a hard link outside the tree, and -EBUSY if an inode has a quota already. */
-int store_subtree_check(struct store *s, const struct store_subtree *all);
+[[nodiscard]] int store_subtree_check(struct store *s, const struct store_subtree *all);
 
 #endif

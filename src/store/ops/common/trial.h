@@ -7,6 +7,6 @@
 
 /* Call `run` as a dry run, and return its result. `run` may put and delete files, but these changes cause no events,
  * and are undone afterwards. */
-int store_try(struct store *s, int (*run)(struct store *s, void *ctx), void *ctx);
+[[nodiscard]] int store_try(struct store *s, int (*run)(struct store *s, void *ctx), void *ctx);
 
 #endif

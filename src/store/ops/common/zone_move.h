@@ -20,8 +20,8 @@ bool store_zone_may_move(const struct store *s, const struct store_inode *n);
  *
  * Returns -EBUSY if a move would widen the access to files, or leave files under the wrong rules. The other errors are
  * -ENAMETOOLONG and -EUSERS. After an error, `table` is empty. */
-int store_zone_plan_moves(struct store *s, const struct store_zone_move *moves, size_t n,
-                          struct buf *table);
+[[nodiscard]] int store_zone_plan_moves(struct store *s, const struct store_zone_move *moves,
+                                        size_t n, struct buf *table);
 /* Install the table of access rules that store_zone_plan_moves() has made. Call this after the directories were renamed
  * or removed. Frees `table`, and does nothing if it is empty. */
 void store_zone_finish_moves(struct store *s, struct buf *table);

@@ -24,17 +24,20 @@ struct store_request {
 
 /* Append a result to s->out, followed by the first result->n_keys keys of the last search. Returns -EMSGSIZE if the
  * result is too large. */
-int store_etcd_answer(struct store *s, struct store_request *rq, const struct etcd_result *result,
-                      bool with_values);
-int store_etcd_range(struct store *s, struct store_request *rq, const struct etcd_step *step);
+[[nodiscard]] int store_etcd_answer(struct store *s, struct store_request *rq,
+                                    const struct etcd_result *result, bool with_values);
+[[nodiscard]] int store_etcd_range(struct store *s, struct store_request *rq,
+                                   const struct etcd_step *step);
 /* Evaluate one comparison of a transaction. Returns 1 if it holds for all keys in its range, and 0 if not. */
 int store_etcd_compare(struct store *s, struct store_request *rq, const struct etcd_step *step);
-int store_etcd_put(struct store *s, struct store_request *rq, const struct etcd_step *step);
-int store_etcd_delete(struct store *s, struct store_request *rq, const struct etcd_step *step);
+[[nodiscard]] int store_etcd_put(struct store *s, struct store_request *rq,
+                                 const struct etcd_step *step);
+[[nodiscard]] int store_etcd_delete(struct store *s, struct store_request *rq,
+                                    const struct etcd_step *step);
 /* Remove the directory `ino` at `path`, if it contains no keys and is one of those that are removed automatically with
  * their last key. The search for keys is charged to q->budget. Returns -EISDIR if the directory must stay. */
-int store_remove_keyless_tree(struct store *s, struct store_search *q, uint64_t ino,
-                              struct fs_str path);
+[[nodiscard]] int store_remove_keyless_tree(struct store *s, struct store_search *q, uint64_t ino,
+                                            struct fs_str path);
 
 store_op_fn store_op_etcd_lease;
 

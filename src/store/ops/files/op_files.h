@@ -14,9 +14,9 @@ void store_step_init_inode(struct store *s, const struct file_step *t,
 void store_step_set_rights(struct store *s, const struct file_step *t, struct store_inode *n);
 /* Read the inode of a staged file: a file without a name that the command's session uploaded with STAGE. Returns
  * RFS_EPRECONDITION if `ino` is not such a file. */
-int store_load_staged(struct store *s, uint64_t ino, struct store_inode *n);
+[[nodiscard]] int store_load_staged(struct store *s, uint64_t ino, struct store_inode *n);
 /* Append the contents of the uploaded (staged) file `ino` to `plan`. Returns -E2BIG if it has more than
  * DEPLOY_PLAN_BYTES_MAX bytes. */
-int store_read_staged_plan(struct store *s, uint64_t ino, struct buf *plan);
+[[nodiscard]] int store_read_staged_plan(struct store *s, uint64_t ino, struct buf *plan);
 
 #endif

@@ -30,14 +30,14 @@ struct store_put {
 	bool in_table;
 };
 /* Execute a PUT. `p` is the result of the search for its path. */
-int store_put_at(struct store *s, const struct fs_op *op, const struct store_put *how,
-                 struct store_path *p, struct fs_result *res);
+[[nodiscard]] int store_put_at(struct store *s, const struct fs_op *op, const struct store_put *how,
+                               struct store_path *p, struct fs_result *res);
 /* Create a directory and any missing parents, like `mkdir -p`. The errors are those of PUT. */
-int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t gid);
+[[nodiscard]] int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t gid);
 /* Execute a DELETE as a part of the removal `r`. If it removes a directory with access rules, `table` receives the new
  * encoded table of rules, which the caller passes to store_zone_finish_moves(). With `table` NULL, no such directory
  * may be removed. */
-int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
-                     struct buf *table, struct fs_result *res);
+[[nodiscard]] int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
+                                   struct buf *table, struct fs_result *res);
 
 #endif

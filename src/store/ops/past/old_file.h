@@ -27,7 +27,8 @@ struct store_old_file {
 /* Copy the inode `ino`, as it was at a history point, into `old`. `old` must be all zero, and the caller frees it even
  * after an error. A log entry must call this before its operation changes a record. Returns -ESTALE if there is no such
  * point; struct restore_verdict lists the other errors. */
-int store_old_file_load(struct store *s, uint64_t point, uint64_t ino, struct store_old_file *old);
+[[nodiscard]] int store_old_file_load(struct store *s, uint64_t point, uint64_t ino,
+                                      struct store_old_file *old);
 void store_old_file_free(struct store_old_file *old);
 
 static inline size_t store_old_file_bytes(const struct store_old_file *old)
@@ -44,7 +45,7 @@ enum restore_likeness store_old_file_compare(struct store *s, const struct store
 bool store_old_file_is_other_key(struct store *s, const struct store_old_file *old,
                                  const struct store_inode *n);
 /* Returns why store_old_file_put_content() must not be called, or 0. */
-int store_old_file_check_content(struct store *s, const struct store_old_file *old);
+[[nodiscard]] int store_old_file_check_content(struct store *s, const struct store_old_file *old);
 /* The first function gives `n` the content of the old file. The second gives it the old attributes and extended
  * attributes. `n` must have the same file type as the old file. The caller saves `n`. */
 void store_old_file_put_content(struct store *s, const struct store_old_file *old,
