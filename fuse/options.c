@@ -19,9 +19,9 @@ static const char help_head[] =
         "  --cluster FILE     the cluster file; default: $RAFTFS_CLUSTER, ./cluster.toml,\n"
         "                     /etc/raftfs/cluster.toml. If there is none, raftfs runs a\n"
         "                     single node in its own process.\n"
-        "  --id N             also run node N of the cluster in this process. If no quorum\n"
+        "  --id N             also run node N of the cluster in this process. If no majority\n"
         "                     responds in time, raftfs exits with 3, and the node and the\n"
-        "                     mount wait for a quorum in the background.\n"
+        "                     mount wait for a majority in the background.\n"
         "  -f                 stay in the foreground and log to stderr\n"
         "  --take-over        replace the raftfs that serves MOUNTPOINT; programs keep their\n"
         "                     files and locks. Without --cluster, --id and -o, its\n"
@@ -39,7 +39,7 @@ static const char help_tail[] =
         "In fstab, and for mount -t raftfs, the cluster file is the device:\n"
         "  /etc/raftfs/cluster.toml /mnt/raft raftfs _netdev,nofail,nosuid,nodev,allow_other 0 0\n"
         "\n"
-        "exit status: 0 mounted; 2 wrong usage or configuration; 3 no quorum responded in\n"
+        "exit status: 0 mounted; 2 wrong usage or configuration; 3 no majority responded in\n"
         "time; 4 refused (identity, permission, node in use); 5 not taken over, the old\n"
         "process continues; 6 no running raftfs can hand over; 32 the mount failed\n";
 
@@ -217,7 +217,7 @@ static int finish_at(struct mount_options *o, struct rfs_err *err)
 		conflict = "notify cannot be used together: the past does not change";
 	else if (o->read == READ_AVAILABLE)
 		conflict = "read=available cannot be used together: this host keeps no copy of the "
-		           "past; read=local needs no quorum";
+		           "past; read=local needs no majority";
 	else if (o->history == HISTORY_ALL)
 		conflict = "history=all cannot be used together: the mount shows only one point";
 	else if (o->rw && o->source == NULL)

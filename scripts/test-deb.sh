@@ -89,8 +89,8 @@ boot --private-network
 say "units"
 unit -q enable raftd@1
 unit start --no-block multi-user.target
-! unit show -P After multi-user.target | grep raftd@ || fail "the boot waits for a quorum"
-until_true "raftd@1 to say that it waits" is raftd@1 StatusText "waits for a quorum"
+! unit show -P After multi-user.target | grep raftd@ || fail "the boot waits for a majority"
+until_true "raftd@1 to say that it waits" is raftd@1 StatusText "waits for a majority"
 is raftd@1 ActiveState activating || fail "raftd@1 is $(unit is-active raftd@1) without a leader"
 unit start raftd@2 || fail "systemctl start raftd@2"
 until_true "raftd@1 to be active" is raftd@1 ActiveState active

@@ -1,5 +1,8 @@
 /* Implements the mount option read=available: chooses the source of stale reads, and switches
- * between that source and the cluster. */
+ * between that source and the cluster.
+ *
+ * Known fault: A mount that starts during a very large change can begin with its saved copy. With `read=available`, it
+ * reports itself as stale until the leader responds. */
 #include "available.h"
 
 #include <errno.h>
@@ -83,7 +86,7 @@ static void pass_on_seen(const struct client *from, struct client *to)
 
 static void begin_stale_reads(struct available *a)
 {
-	log_warn("no quorum answers: reads are stale and come from %s%s",
+	log_warn("no majority answers: reads are stale and come from %s%s",
 	         source_name(a), a->local != NULL ? ", or fail if it serves no data" : "");
 	a->state.stale_since_s = a->shell.date_s(a->shell.ctx);
 	if (a->local != NULL)
@@ -94,7 +97,7 @@ static void begin_stale_reads(struct available *a)
 
 static void end_stale_reads(struct available *a)
 {
-	log_info("a quorum answers again: reads are linearizable");
+	log_info("a majority answers again: reads are linearizable");
 	client_cancel_and_clear(&a->local_root_lookup);
 	if (a->awaits_root)
 		a->state.root = 0; /* the inode from a stale read may be outdated */

@@ -1,4 +1,7 @@
-/* Keeps the saved copy of the mounted directory in memory, and answers reads from it. */
+/* Keeps the saved copy of the mounted directory in memory, and answers reads from it.
+ *
+ * Known fault: The saved copy lacks open files that another host has removed or replaced. Reading one during an outage
+ * can fail with ETIMEDOUT. Open the path again. */
 #include "copy.h"
 
 #include <errno.h>

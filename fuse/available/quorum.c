@@ -1,4 +1,7 @@
-/* Finds out whether a quorum answers this mount. */
+/* Finds out whether a quorum answers this mount.
+ *
+ * Known fault: With a short timeout, a read can fail although the saved copy has the file. Elections, slow disks, slow
+ * links and handovers can keep the mount from noticing an outage in time. Retry, or raise the mount's timeout. */
 #include "quorum.h"
 
 #include <stdlib.h>

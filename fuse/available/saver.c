@@ -279,7 +279,7 @@ static void check_room(struct saver *s, uint64_t bytes_before)
 	if (s->budget.exceeded && !s->too_small)
 		log_warn("the directory does not fit into the saved copy in %s, so some files "
 		         "cannot "
-		         "be read without a quorum; mount with more than saved_max=%llu",
+		         "be read without a majority; mount with more than saved_max=%llu",
 		         s->dir, (unsigned long long)(s->budget.bytes_max >> 20));
 	s->too_small = s->budget.exceeded || (s->too_small && !s->is_full);
 	s->wants_full |= s->too_small && s->copy.bytes < bytes_before;
@@ -598,7 +598,7 @@ int saver_open(struct saver **out, const struct available_shell *shell, struct c
 	s->rights_query = (struct rights_query){c, UINT64_MAX, on_rights_known, .ctx = s};
 	s->locks = (struct copy_locks){c, on_locks_listed, .ctx = s};
 	if (copy_file_load(file, &s->copy, bytes_max, &load_err) != 0)
-		log_warn("%s; the mount saves a new copy when a quorum answers", load_err.msg);
+		log_warn("%s; the mount saves a new copy when a majority answers", load_err.msg);
 	s->stored_index = s->copy.index;
 	client_add_seen(c, &s->copy.seen);
 	s->shell = *shell;

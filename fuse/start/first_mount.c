@@ -69,16 +69,17 @@ static void report_no_quorum(const struct program *p)
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	text_print(stderr,
-	           "raftfs: cluster %s did not respond within %g s: no quorum can be reached%s%s\n",
-	           p->config.name, (double)p->options.timeout_ms / 1000.0,
-	           info.last_error[0] != '\0' ? "; " : "", info.last_error);
+	text_print(
+	        stderr,
+	        "raftfs: cluster %s did not respond within %g s: no majority can be reached%s%s\n",
+	        p->config.name, (double)p->options.timeout_ms / 1000.0,
+	        info.last_error[0] != '\0' ? "; " : "", info.last_error);
 	if (p->runs_node && p->is_embedded)
 		text_print(stderr, "raftfs: the node cannot write to %s; is that disk full?\n",
 		           p->embedded.dir);
 	if (p->runs_node)
 		(void)fputs("raftfs: the node keeps running; the mount will work as soon as there "
-		            "is a quorum\n",
+		            "is a majority\n",
 		            stderr);
 	else
 		text_print(stderr, "raftfs: nothing is mounted. To see the nodes, run:\n  %s\n",
@@ -287,8 +288,9 @@ static void continue_without_quorum(struct program *p)
 	if (p->available != NULL) {
 		program_become_ready(p);
 	} else if (program_is_unattended(p)) {
-		log_warn("no quorum of cluster %s responded within %g s; calls in %s wait for one",
-		         p->config.name, (double)quorum_wait_ms(p) / 1000.0, p->mountpoint);
+		log_warn(
+		        "no majority of cluster %s responded within %g s; calls in %s wait for one",
+		        p->config.name, (double)quorum_wait_ms(p) / 1000.0, p->mountpoint);
 		program_become_ready(p);
 	} else {
 		report_no_quorum(p);

@@ -69,7 +69,7 @@ static const char *own_text(enum rfs_code code)
 	case RFS_EIDENTITY: return "wrong cluster or node";
 	case RFS_EVERSION: return "unsupported version";
 	case RFS_ENOTLEADER: return "not the leader";
-	case RFS_ENOQUORUM: return "no quorum answered in time; the request had no effect";
+	case RFS_ENOQUORUM: return "no majority answered in time; the request had no effect";
 	case RFS_EUNKNOWN: return "no answer in time; the request may have had an effect";
 	case RFS_ESESSION: return "the session has ended";
 	case RFS_ECONFIG: return "bad configuration";

@@ -1,4 +1,7 @@
-/* Sends requests, and handles their replies. */
+/* Sends requests, and handles their replies.
+ *
+ * Known fault: A large read, write or backup starts over after a failover or a broken connection. If you set a timeout,
+ * allow twice the time. */
 #include "route.h"
 
 #include <errno.h>

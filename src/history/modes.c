@@ -1,4 +1,7 @@
-/* Sets the history mode of a directory or of the whole cluster. */
+/* Sets the history mode of a directory or of the whole cluster.
+ *
+ * Known fault: A refused `raftctl history off DIR` can add a point to the history, if files in `DIR` change meanwhile.
+ * No file is affected. */
 #include "settings.h"
 
 #include <errno.h>

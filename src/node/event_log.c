@@ -59,7 +59,7 @@ void event_log_notice(struct node *n, const struct raft_notice *note)
 		break;
 	case RAFT_NOTE_LEADER: log_leader_change(n, note); break;
 	case RAFT_NOTE_QUORUM_LOST:
-		log_warn("quorum lost in term %llu: too few nodes have answered; stepping down",
+		log_warn("majority lost in term %llu: too few nodes have answered; stepping down",
 		         term);
 		break;
 	case RAFT_NOTE_TRUNCATE:

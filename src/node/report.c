@@ -142,7 +142,7 @@ static void put_counts(struct node *n, const struct replica_counts *r, struct bu
 	expo_counter(b, "raftfs_change_bytes_total",
 	             "Bytes of the changes that the node has accepted as leader.", r->change_bytes);
 	expo_counter(b, "raftfs_reads_total", "Linearizable reads.", r->reads);
-	expo_counter(b, "raftfs_local_reads_total", "Reads answered without a quorum.",
+	expo_counter(b, "raftfs_local_reads_total", "Reads answered without a majority.",
 	             r->local_reads);
 	expo_counter(b, "raftfs_refused_requests_total",
 	             "Requests that the node has rejected, for example because it did not lead.",

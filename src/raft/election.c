@@ -7,7 +7,11 @@
  * Nodes that hear from a leader reject pre-votes and votes (stickiness, thesis 4.2.3). A leader
  * that does not hear from a quorum steps down (check-quorum, thesis 6.2). Together these two rules
  * could lock out a node whose term is ahead of the leader's. Therefore such a node answers the
- * leader's APPENDs with its own term (append.c), and the leader steps down. */
+ * leader's APPENDs with its own term (append.c), and the leader steps down.
+ *
+ * Known fault: A shortened election timeout can cause repeated elections on slow links. A large write can delay the
+ * heartbeats, and `raftctl lock run` may then stop its command. Keep the default `election_timeout_ms` on such
+ * links. */
 #include "raft_priv.h"
 
 #include "../base/check.h"

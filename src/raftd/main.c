@@ -427,7 +427,7 @@ static void start_node(struct daemon *d)
 		d->stopping = true;
 		tls_keeper_stop(&d->keeper);
 	} else if (!d->ready) {
-		service_manager_notify("STATUS=waits for a quorum");
+		service_manager_notify("STATUS=waits for a majority");
 	}
 }
 

@@ -2,7 +2,10 @@
  *
  * One entry can change a hundred thousand records. So entries are applied in a fiber (base/fiber.h). The fiber
  * pauses after each *slice*, a limited amount of work, and replica_apply() then returns to the event loop. The
- * operations need not know about slices. */
+ * operations need not know about slices.
+ *
+ * Known fault: A very large change delays all other clients, even those of other files. A deployment of 10,000 files
+ * takes about half a second. Split it if that matters. */
 #include "replica_priv.h"
 
 #include <stdlib.h>

@@ -73,10 +73,10 @@ def main():
             busy = [subprocess.Popen(["sh", "-c", "while :; do :; done"]) for _ in range(args.busy)]
             time.sleep(1)
             first = {s: len(elections(c)) for s, c in clusters.items()}
-            lost = {s: count(c, "quorum lost") for s, c in clusters.items()}
+            lost = {s: count(c, "majority lost") for s, c in clusters.items()}
             time.sleep(args.seconds)
             changes = {s: len(elections(c)) - first[s] for s, c in clusters.items()}
-            lost = {s: count(c, "quorum lost") - lost[s] for s, c in clusters.items()}
+            lost = {s: count(c, "majority lost") - lost[s] for s, c in clusters.items()}
             load = os.getloadavg()[0]
             for process in busy:
                 process.kill()

@@ -331,7 +331,7 @@ START_TEST(test_only_the_newest_survivor_is_recovered)
 {
 	set_nodes("+--");
 	set_mount_status("stale: since 1\n");
-	expect_one_problem("no quorum", "runuser -u raftfs -- raftctl recover /data");
+	expect_one_problem("no majority", "runuser -u raftfs -- raftctl recover /data");
 	/* Now the cluster has five nodes, of which two are running. */
 	set_nodes("++-");
 	for (size_t i = 0; i < 2; i++) {
@@ -341,9 +341,9 @@ START_TEST(test_only_the_newest_survivor_is_recovered)
 		survey.nodes[i].status.members[4].id = 5;
 		survey.nodes[i].status.n_members = 5;
 	}
-	expect_one_problem("no quorum", "--keep 2");
+	expect_one_problem("no majority", "--keep 2");
 	survey.nodes[1].status.last++;
-	expect_one_problem("no quorum", "raftctl doctor");
+	expect_one_problem("no majority", "raftctl doctor");
 	ASSERT(explains("raftctl doctor", "on host2"));
 	ASSERT(!says("raftctl recover"));
 }
@@ -819,9 +819,9 @@ START_TEST(test_the_host_with_blocked_outgoing_connections_is_named)
 	/* Traffic from host 2 does not prove a firewall problem: it may come from that host's mount while its node is
 	 * stopped. */
 	set_nodes("+c-");
-	expect_one_problem("no quorum", "on host2");
+	expect_one_problem("no majority", "on host2");
 	set_nodes("+cc");
-	expect_one_problem("no quorum", "on host2");
+	expect_one_problem("no majority", "on host2");
 	ASSERT(says("raftctl recover") && !insists_on("nft"));
 }
 END_TEST
@@ -854,7 +854,7 @@ START_TEST(test_a_lost_quorum_comes_before_a_node_that_was_left_out)
 	f->outsider = (struct config_node){.id = 4, .host = "host4"};
 	expect_one_problem("excluded node 4", "raftctl doctor");
 	set_nodes("+--");
-	expect_one_problem("no quorum", "raftctl recover");
+	expect_one_problem("no majority", "raftctl recover");
 	ASSERT(says("excluded node 4"));
 }
 END_TEST
@@ -910,7 +910,7 @@ START_TEST(test_recover_is_not_offered_on_a_node_with_a_later_term_but_an_older_
 	}
 	survey.nodes[survey.n] = survey.nodes[2];
 	survey.nodes[survey.n++].at.id = 4;
-	expect_one_problem("no quorum", "on host2");
+	expect_one_problem("no majority", "on host2");
 	ASSERT(!says("raftctl recover"));
 	survey.nodes[0].status.last_term = 4;
 	run();

@@ -29,14 +29,15 @@ static const struct example {
         {"vvvvv", "l+++c", "survives 1 more failure: 4 of 5"},
         {"vvn", "+++", "survives no more failures: 2 of 2 voters work (the voters are being"},
         {"vvo", "+++", "survives no more failures: 2 of 2"},
-        {"vvo", "+-+", "no quorum: 1 of 2"},
+        {"vvo", "+-+", "no majority: 1 of 2"},
         {"vvv", "+--",
-         "no quorum, as far as this host can see: 1 of 3 voters works, but a quorum needs 2. This "
+         "no majority, as far as this host can see: 1 of 3 voters works, but a majority needs 2. "
+         "This "
          "rests on the member list of node 1, as of log entry 0. Nodes 2 and 3 do not respond. If "
-         "the members have changed since, other hosts may have a quorum"},
-        {"vv", "+-", "no quorum: 1 of 2 voters works, but a quorum needs 2. This rests on"},
-        {"vvv", "ccc", "no quorum: 3 of 3 voters work, but there is no leader"},
-        {"vvv", "---", "no quorum, as far as this host can see: no member"},
+         "the members have changed since, other hosts may have a majority"},
+        {"vv", "+-", "no majority: 1 of 2 voters works, but a majority needs 2. This rests on"},
+        {"vvv", "ccc", "no working majority: 3 of 3 voters work, but there is no leader"},
+        {"vvv", "---", "no majority, as far as this host can see: no member"},
         {"vvv", "++f", "survives no more failures: 2 of 3 voters work (1 disk is full)"},
         {"vvv", "++F", "survives no more failures: 2 of 3"},
         {"vvv", "fff",
@@ -47,7 +48,7 @@ static const struct example {
         {"vvv", "++h", "survives no more failures: 2 of 3"},
         {"vvv", "++d", "survives no more failures: 2 of 3"},
         {"vvv", "++D", "survives no more failures: 2 of 3"},
-        {"vvv", "dd-", "no quorum: 0 of 3"},
+        {"vvv", "dd-", "no majority: 0 of 3"},
         {"vvv", "++t", "survives no more failures: 2 of 3"},
         {"vvv", "++s", "survives no more failures: 2 of 3"},
         {"vvv", "++b", "survives no more failures: 2 of 3"},

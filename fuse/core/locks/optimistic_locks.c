@@ -1,4 +1,7 @@
-/* Remembers the shared locks that the mount has granted itself, and hides later versions from their holders. */
+/* Remembers the shared locks that the mount has granted itself, and hides later versions from their holders.
+ *
+ * Known fault: An optimistic shared lock can wait for as long as writers keep changing the file. The file must stay
+ * unchanged for a round trip. Give the host write access to the file, or pause the writers. */
 #include "optimistic_locks.h"
 
 #include <errno.h>

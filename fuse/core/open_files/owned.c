@@ -1,4 +1,7 @@
-/* Orders the removal of an owned file with the other requests of this file. */
+/* Orders the removal of an owned file with the other requests of this file.
+ *
+ * Known fault: Opening an ephemeral file can fail with ESTALE. Other processes on the same host must create and close
+ * it twice during one open(2). Open the file again. */
 #include "owned.h"
 
 bool owned_mark(struct mount *m, uint64_t ino, uid_t uid)

@@ -1,5 +1,8 @@
 /* Keeps a mount's cache linearizable. Also grants processes the locks that the leader has delegated
- * to the mount. */
+ * to the mount.
+ *
+ * Known fault: A very large change can suspend a mount's cache. This happens if the mount must record a lock meanwhile,
+ * or if the leader has just changed. Reads then wait for the cluster. The cache resumes automatically. */
 #include "lease.h"
 
 #include <stdlib.h>

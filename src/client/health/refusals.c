@@ -75,7 +75,7 @@ int refusal_of_request(const struct survey *s, raft_id id, struct rfs_err *err)
 
 	(void)init_view_for(&v, s, id);
 	if (!t.has_quorum)
-		return refuse(&v, 0, "this host finds no leader with a quorum", err);
+		return refuse(&v, 0, "this host finds no leader with a majority", err);
 	if (!t.reaches_leader)
 		return rfs_err_set(err, RFS_ENOQUORUM,
 		                   "this host cannot reach the leader, node %llu", ull(t.leader));

@@ -273,7 +273,7 @@ struct tolerance tolerance_of_survey(const struct survey *s)
 static void describe_outcome(const struct tolerance *t, struct buf *out)
 {
 	if (!t->has_quorum)
-		buf_printf(out, "no quorum");
+		buf_printf(out, count_spare_voters(t) < 0 ? "no majority" : "no working majority");
 	else if (t->connected - t->full < majority_of(t))
 		buf_printf(out, "the cluster refuses writes");
 	else if (!t->takes_writes)
@@ -303,9 +303,10 @@ static void describe_basis(const struct tolerance *t, struct buf *out)
 	if (b->n_silent > 0)
 		buf_printf(out, " %s not respond", b->n_silent > 1 ? "do" : "does");
 	if (t->is_partial)
-		buf_printf(out, ". The nodes that this host cannot reach may have a quorum");
+		buf_printf(out, ". The nodes that this host cannot reach may have a majority");
 	else if (b->may_be_outdated)
-		buf_printf(out, ". If the members have changed since, other hosts may have a quorum");
+		buf_printf(out,
+		           ". If the members have changed since, other hosts may have a majority");
 }
 
 /* If the list of members may be outdated, the verdict says "as far as this host can see". That alone does not set
@@ -315,8 +316,9 @@ void tolerance_describe(const struct tolerance *t, struct buf *out)
 	const bool is_uncertain = t->is_partial || t->basis.may_be_outdated;
 
 	if (t->voters == 0) {
-		buf_printf(out, "no quorum, as far as this host can see: no member of the cluster "
-		                "answers");
+		buf_printf(out,
+		           "no majority, as far as this host can see: no member of the cluster "
+		           "answers");
 		return;
 	}
 	describe_outcome(t, out);
@@ -324,7 +326,7 @@ void tolerance_describe(const struct tolerance *t, struct buf *out)
 	           is_uncertain ? ", as far as this host can see" : "", t->working, t->voters,
 	           t->working == 1 ? "s" : "");
 	if (count_spare_voters(t) < 0)
-		buf_printf(out, ", but a %s needs %u", t->has_quorum ? "write" : "quorum",
+		buf_printf(out, ", but a %s needs %u", t->has_quorum ? "write" : "majority",
 		           majority_of(t));
 	else if (!t->has_quorum)
 		buf_printf(out, ", but there is no leader");

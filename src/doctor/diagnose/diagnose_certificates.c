@@ -105,7 +105,7 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	} else if (who->err.code == 0) {
 		advise_doctor(d, "run this again in a minute");
 		report_remark(r, "the certificate is renewed once this "
-		                 "host is running and reaches a quorum");
+		                 "host is running and reaches a majority");
 		if (f->n_nodes > 0)
 			advise_log(d, &f->nodes[0].unit, "raftd");
 		else

@@ -515,7 +515,7 @@ static void describe_quorum(const struct diagnosis *d, const struct tolerance *t
 
 	view_init(&v, d->survey);
 	if (!t->has_quorum && d->explains_no_quorum && is_blocked_here(d->facts))
-		buf_printf(text, "this host cannot reach a quorum; the other nodes may have one");
+		buf_printf(text, "this host cannot reach a majority; the other nodes may have one");
 	else
 		tolerance_describe(t, text);
 	for (const struct view_node *n = v.nodes; !t->has_quorum && n < v.nodes + v.n; n++)

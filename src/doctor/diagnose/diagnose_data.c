@@ -517,7 +517,7 @@ void diagnose_learner_ahead(struct diagnosis *d)
 		return;
 	survivor = can_be_recovered(learner) ? learner : all.newest;
 	report_add(d->report, FINDING_PROBLEM,
-	           "no quorum: node %llu has changes that no voter has, but it is a learner and "
+	           "no majority: node %llu has changes that no voter has, but it is a learner and "
 	           "cannot lead. Voters that were rolled back do not elect a node that may be "
 	           "missing acknowledged changes. Recovering node %llu %s these changes",
 	           ull(learner->at.id), ull(survivor->at.id),

@@ -118,7 +118,7 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 	} else if (saved->is_too_small) {
 		report_add(r, FINDING_PROBLEM,
 		           "the saved copy that the mount %s keeps on the local disk is missing "
-		           "%s. The mount cannot read the missing files while it has no quorum",
+		           "%s. The mount cannot read the missing files while it has no majority",
 		           m->path, saved->lacks);
 		advise_larger_copy(d, m);
 	} else if (saved->is_filling) {
@@ -128,7 +128,7 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 		           m->path, saved->lacks[0] != '\0' ? "; it is missing " : "",
 		           saved->lacks);
 		advise_doctor(d, "run this again in a minute");
-		report_remark(r, "filling the copy needs a quorum");
+		report_remark(r, "filling the copy needs a majority");
 	} else {
 		report_add(r, FINDING_OK,
 		           "the mount %s has a complete saved copy of the files, for reads during "

@@ -82,7 +82,7 @@ void diagnose_progress(struct diagnosis *d)
 	if (d->report->n_problems > 0 || !d->has_quorum) {
 		report_add(d->report, FINDING_SKIPPED, "%s",
 		           d->report->n_problems > 0 ? "see the problem above"
-		                                     : "there is no quorum");
+		                                     : "there is no majority");
 		return;
 	}
 	for (size_t i = 0; i < st->n_members; i++)

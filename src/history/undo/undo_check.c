@@ -1,5 +1,8 @@
 /* Plans an undo or revert, and checks that it may be sent: the user must have write access, and no later change may be
- * lost. */
+ * lost.
+ *
+ * Known fault: Undo can refuse a new file whose name has the hash of a removed one. Both names must be in the same
+ * directory. Use `raftctl revert`. */
 #include <errno.h>
 #include "../../model/shown.h"
 #include "undo_priv.h"

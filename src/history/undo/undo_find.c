@@ -1,4 +1,7 @@
-/* Finds the changes that the user wants to undo. */
+/* Finds the changes that the user wants to undo.
+ *
+ * Known fault: `undo DIR` does not mention a later command that has changed only an editor's scratch files. It reverses
+ * the command before. To restore a scratch file, run `raftctl undo KEY`. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

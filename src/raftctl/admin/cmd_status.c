@@ -326,7 +326,7 @@ static const char details[] =
         "  watch --color raftctl status --color\n"
         "  raftctl status --json | jq '.nodes[] | select(.health != \"ok\")'\n"
         "\n"
-        "Prints each node's own view, so it also works without a quorum. It then still exits\n"
+        "Prints each node's own view, so it also works without a majority. It then still exits\n"
         "with 0. For cron and Nagios, use 'raftctl doctor', which exits with 1 on a problem.\n"
         "\n"
         "Typed into a shell, or with --color, it begins with the verdict:\n"
@@ -386,7 +386,7 @@ static const char details[] =
         "is unhealthy or stays behind. Mounts and rollouts that cannot be read also cause one.\n"
         "\n"
         "Waits up to 2 s for the nodes, longer on a degraded link. --timeout overrides this.\n"
-        "Exit codes: 0 at least one node responded, even without a quorum; 1 the data of the\n"
+        "Exit codes: 0 at least one node responded, even without a majority; 1 the data of the\n"
         "nodes differs; 2 wrong usage or configuration; 3 no node responded; 4 permission\n"
         "denied.\n";
 

@@ -1,4 +1,7 @@
-/* The command 'raftctl rejoin': brings back a host that its cluster has left out or revoked. */
+/* The command 'raftctl rejoin': brings back a host that its cluster has left out or revoked.
+ *
+ * Known fault: `rejoin` can need `--force` on a removed host that trusts none of the present nodes, because they all
+ * have new keys and a new authority. Add `--force`; the old data is kept. */
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../base/process/subprocess.h"

@@ -125,7 +125,7 @@ static const char details[] =
         "Shows the busiest programs and files of all mounts and other clients, and who holds\n"
         "the locks that others want. On a terminal, the screen is updated every two seconds.\n"
         "Otherwise the command counts for two seconds, and prints one sample. It needs no\n"
-        "quorum, and shows only the files that your certificate may read.\n"
+        "majority, and shows only the files that your certificate may read.\n"
         "\n"
         "All numbers are per second:\n"
         "\n"

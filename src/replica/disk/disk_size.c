@@ -1,4 +1,7 @@
-/* Remembers the largest size that the node's file system has reported, and saves it in a file. See disk_size.h. */
+/* Remembers the largest size that the node's file system has reported, and saves it in a file. See disk_size.h.
+ *
+ * Known fault: A node that first starts on a nearly full pool underestimates the size of its disk. On ZFS, the history
+ * can then keep less than intended. The node corrects the size when space is freed. */
 #include "disk_size.h"
 
 #include <stdio.h>

@@ -1,4 +1,8 @@
-/* The steps by which one node erases destroyed values from its log and its database. */
+/* The steps by which one node erases destroyed values from its log and its database.
+ *
+ * Known fault: During `raftctl destroy`, a change through etcd's API that returns values can fail with an error saying
+ * that it was executed, even if it concerns another key. The change was made once: read the keys, and do not retry
+ * it. */
 #include "scrubbing.h"
 
 #include <errno.h>

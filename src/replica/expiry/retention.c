@@ -7,7 +7,10 @@
  *      changes all the time.
  *   4. If there are none, drop the oldest points.
  *
- * Snapshots (points with names) are never dropped. */
+ * Snapshots (points with names) are never dropped.
+ *
+ * Known fault: The history can stay larger than its limit. Old names and attributes can exceed it by that limit or by
+ * 32 MiB, whichever is more, but not beyond a sixteenth of the disk. Keep the history for a shorter time. */
 #include "retention.h"
 
 #include "../../base/check.h"

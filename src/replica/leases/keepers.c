@@ -1,4 +1,9 @@
-/* Remembers which mounts may hold locks that are not recorded in the log, and reserves these locks for them. */
+/* Remembers which mounts may hold locks that are not recorded in the log, and reserves these locks for them.
+ *
+ * Known fault: A lock that was released just before its host died can stay blocked for the session timeout. That
+ * applies to a flock(2) lock that no other host has used since. It also applies to the whole file for an exclusive
+ * fcntl(2) lock that was held for less than a second, or released within the last 50 ms. If an outage begins then,
+ * SQLite on other hosts finds the database locked until the outage ends. Wait, and retry. */
 #include "keepers.h"
 
 #include <stdlib.h>

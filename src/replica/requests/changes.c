@@ -1,4 +1,7 @@
-/* Proposes clients' changes as entries of the Raft log, and finds the client to answer for each. */
+/* Proposes clients' changes as entries of the Raft log, and finds the client to answer for each.
+ *
+ * Known fault: An overloaded leader does not serve its clients in turn. One request can time out while later ones
+ * succeed. Reduce the load, and retry. */
 #include "changes.h"
 
 #include <errno.h>

@@ -1,5 +1,8 @@
 /* Answers read requests: with the latest committed data or, on request, with this node's
- * own data. */
+ * own data.
+ *
+ * Known fault: After a leader change, reads can wait for a large write. A majority must first have that write. Locks
+ * that are already held are not affected. */
 #include "reads.h"
 
 #include <errno.h>

@@ -9,7 +9,10 @@
  * STORE_FREED_MAX chunks.
  *
  * All nodes must delete the same chunks at the same log entry. So the order of the queue follows
- * from its records alone: the content with the lowest number is first. */
+ * from its records alone: the content with the lowest number is first.
+ *
+ * Known fault: The block count of a large file lags behind its truncation, until the nodes have freed the space. The
+ * history can show a wrong count too. Use `du --apparent-size`. */
 #include "content.h"
 
 #include "../records/notes.h"

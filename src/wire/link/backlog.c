@@ -1,5 +1,9 @@
 /* Sorts unsent frames into priority classes (lanes). This file decodes each frame to choose its lane, so that senders
- * need not know about lanes. */
+ * need not know about lanes.
+ *
+ * Known fault: A leader of seven nodes needs 256 kbit/s. On a slower link, a large write can occasionally delay
+ * renewals by seconds, and `raftctl lock run` may stop its command. Raise its `--session-timeout`, or use fewer
+ * nodes. */
 #include "backlog.h"
 
 #include <stdlib.h>

@@ -1,5 +1,9 @@
 /* Splits large frames into pieces for sending, and reassembles received pieces. Also sends requests for an
- * acknowledgement (*marks*) between the frames, and answers the peer's marks with acknowledgements (*receipts*). */
+ * acknowledgement (*marks*) between the frames, and answers the peer's marks with acknowledgements (*receipts*).
+ *
+ * Known fault: The first seconds on a slow or lossy link can look like an outage. A lost packet can cause an election,
+ * and a mount with `read=available` can turn stale after one second. Behind a TCP proxy, small requests wait once for a
+ * whole transfer when a fast link turns slow. Mount with `patience=5`. */
 #include "pacer.h"
 
 #include <string.h>

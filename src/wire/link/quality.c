@@ -1,4 +1,7 @@
-/* Finds the four faults of a link: it drops large packets, keeps breaking, loses packets, or is too slow. */
+/* Finds the four faults of a link: it drops large packets, keeps breaking, loses packets, or is too slow.
+ *
+ * Known fault: A failover stays slow for 20 seconds after a degraded link has recovered. It takes a few seconds longer,
+ * and `raftctl lock run` may stop its command. Raise its `--session-timeout`. */
 #include "quality.h"
 
 #include <errno.h>

@@ -62,8 +62,10 @@ def test_daily_backups_with_the_oldest_data_are_deleted(env):
         made = [nightly(a, value, days) for value, days in (("1", 365), ("2", -2), ("3", -400), ("4", -500), ("5", -1))]
         equal(sorted(directory.iterdir()), sorted(made[2:]), "the kept backups")
     with ManagedCluster(env.dir / "second", quick_end=True) as cluster:
-        nightly(cluster.host("a").init(*options), "new cluster", 0)
-        equal(ctl(env, "extract", directory, "conf", "--identity", key), b"new cluster", "the value after the cluster was replaced")
+        a = cluster.host("a").init(*options)
+        nightly(a, "new cluster", 0)
+        ctl(env, "extract", directory, "conf", "--identity", key, code=2)
+        equal(ctl(env, "--data-dir", a.data, "extract", directory, "conf", "--identity", key), b"new cluster", "the value of the new cluster")
 
 
 @limit(60)

@@ -80,7 +80,7 @@ def test_an_idle_mount_asks_little_and_still_notices_an_outage(env):
         wait_for(is_quiet, 30, "the mount to stop probing the leader")
         for id in cluster.ids:
             cluster.pause(id)
-        wait_for(lambda: "no quorum answers" in mount.proc.log.read_text(), 15, "the mount to notice the outage by itself")
+        wait_for(lambda: "no majority answers" in mount.proc.log.read_text(), 15, "the mount to notice the outage by itself")
         check(is_stale(mount.path), "the mount does not say that it is stale")
         equal((mount / "color").read_text(), "blue", "the file in the saved copy")
         cluster.kill(*cluster.ids)

@@ -90,7 +90,7 @@ def test_one_host_and_then_all_hosts_of_a_cluster_from_init_move(env):
         move_all((a, "10.77.0.2"), (b, "10.77.0.2"))
         check_moved(cluster, nodes, [web])
         equal([raftfs_of(mount) for mount in (a, b, web, copy_of_web)], mounts, "the processes of the mounts")
-        check("come from the node on this host" in c.wait_said("no quorum answers.*")[0], f"{copy_of_c.name} ignores its node")
+        check("come from the node on this host" in c.wait_said("no majority answers.*")[0], f"{copy_of_c.name} ignores its node")
         check(a.invite()[0] in [host.address for host in nodes], "a token names an old address")
         wait_for(lambda: not any((host.tls / "contacts").exists() for host in (a, b, c, web)), 15, "the contacts to be deleted")
 

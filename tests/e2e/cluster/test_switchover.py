@@ -205,5 +205,5 @@ def test_leave_on_a_cut_off_voter_does_not_blame_the_others(env):
     with ManagedCluster(env.dir, namespaces="abc", quick_end=True) as cluster:
         *_, c = cluster.grow("a", "b", "c")
         cluster.network.cut("c", "a", "b")
-        wait_for(lambda: "no quorum" in c.ctl("status", "--timeout", slow(1), code=None), 20, "c to notice the cut")
+        wait_for(lambda: "no majority" in c.ctl("status", "--timeout", slow(1), code=None), 20, "c to notice the cut")
         says(c.ctl("leave", "--dry-run", "--timeout", slow(1), code=3), "effect on the cluster is unknown", "cannot reach a leader")

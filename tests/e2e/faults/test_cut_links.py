@@ -53,7 +53,7 @@ def find_untruth(host, cuts):
     has_gaps = is_alone or (len(cuts) == 1 and host.name in cuts[0] and status["leader"] != NAMES.index(host.name) + 1)
     is_true &= metrics_of(host) == ([None, None, "1"] if has_gaps else ["1", str(failures), "0"])
     if is_alone:
-        is_true &= [node["health"] for node in status["nodes"]].count("unreachable") == 2 and "may have a quorum" in status["verdict"]
+        is_true &= [node["health"] for node in status["nodes"]].count("unreachable") == 2 and "may have a majority" in status["verdict"]
     elif len(cuts) == 1:
         is_true &= "the link is broken between node {} and node {}".format(*(NAMES.index(name) + 1 for name in cuts[0])) in warnings
     return None if is_true else (host.name, status["verdict"], warnings, metrics_of(host))

@@ -217,7 +217,7 @@ def test_nodes_that_were_all_frozen_do_not_consider_each_other_dead(env):
         for id in cluster.ids:
             said = cluster.log(id).read_text(errors="replace")[before[id]:]
             check("asking for" not in said, f"node {id} started an election after it had been frozen: {said[-800:]}")
-            check("quorum lost" not in said, f"node {id} stepped down after it had been frozen: {said[-800:]}")
+            check("majority lost" not in said, f"node {id} stepped down after it had been frozen: {said[-800:]}")
 
 
 @limit(60)

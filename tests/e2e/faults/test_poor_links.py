@@ -203,7 +203,7 @@ def test_small_writes_work_while_a_mount_saves_a_large_file_at_2_mbit(env):
         (a / "large").write_bytes(os.urandom(3 * MB))
         wait_for(write_until_saved, 45, "the saved copy", every=0.5)
         check(link.carried_bytes() < 6 * MB, "the file has crossed the link twice")
-        check("no quorum answers" not in far.said(), "the mount has reported an outage")
+        check("no majority answers" not in far.said(), "the mount has reported an outage")
         check("too slow" in far.ctl("doctor", code=None), "doctor does not name the slow link")
         check("the mount of far and node 1" in a.ctl("status"), "status does not name the slow link")
 

@@ -194,7 +194,7 @@ def test_two_nodes_that_differ_wait_for_the_third(env):
         c.stop(3)
         c.start(1)
         c.wait_diverged(1, 2)
-        check("no quorum: 0 of 3" in text_of(c.ctl("status", code=1)), "status counts a diverged node")
+        check("no majority: 0 of 3" in text_of(c.ctl("status", code=1)), "status counts a diverged node")
         report = text_of(c.ctl("doctor", "--timeout", 0.5, code=1))
         check("no majority agrees" in report and "--rebuild" not in report, f"doctor has printed: {report}")
         c.start(3)

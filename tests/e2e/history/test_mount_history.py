@@ -341,4 +341,4 @@ def test_only_local_reads_of_the_past_work_without_a_majority(env):
                   ["ETIMEDOUT"] * 3 + ["new"], f"the past and the present on the mount '{m.name}'")
             f.close()
         equal((history(local) / "s/key").read_text(), "old", "the past with read=local")
-        refused_mount(env, cluster, "at=s,timeout=0.2", 3, "no quorum")
+        refused_mount(env, cluster, "at=s,timeout=0.2", 3, "no majority")

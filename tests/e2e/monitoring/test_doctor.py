@@ -50,7 +50,7 @@ def test_nodes_fail_one_after_the_other(env):
         doctor.finds("problem services: node 3 .* has no data -> .* log of the leader => .* --rebuild", "warning quorum: .* 2 of 3")
         cluster.kill(2, 3)
         wait_survives(cluster, None)
-        doctor.finds("warning quorum: no quorum, as far as this host can see: 1 of 3", "warning mount: .* cannot reach a leader", "ok clock",
+        doctor.finds("warning quorum: no majority, as far as this host can see: 1 of 3", "warning mount: .* cannot reach a leader", "ok clock",
                      others="services: node [23] is not running")
         cluster.mounts["a"].kill()
 

@@ -76,7 +76,7 @@ def test_a_follower_shows_all_nodes_and_the_verdict_of_status(env):
         c.kill()
         equal(wait_states(port, ("leader", "ok"), ("follower", "ok"), (None, "down"))["level"], "warn", "the level with a dead node")
         a.kill()
-        check_verdict(b, port, "no quorum, as far as this host can see: 1 of 3")
+        check_verdict(b, port, "no majority, as far as this host can see: 1 of 3")
         seen = overview(port)
         equal((seen["leader"], seen["level"], [n["name"] for n in seen["nodes"] if n["health"] == "down"]), (0, "bad", ["alpha", "gamma"]),
               "leader, level and dead nodes without a quorum")
@@ -170,7 +170,7 @@ def test_the_page_of_a_follower_in_a_browser(env):
             picture(page, "node-down")
         a.kill()
         page.wait_texts("#verdict.bad > #headline, #leader", "The cluster does not accept writes", "no leader")
-        basis = "no quorum, as far as this host can see: 1 of 3 voters works, but a quorum needs 2. This rests on the member list"
+        basis = "no majority, as far as this host can see: 1 of 3 voters works, but a majority needs 2. This rests on the member list"
         wait_for(lambda: page.texts("#tolerance")[0].startswith(basis), 30, "the page to say what its verdict rests on", every=0.1)
         page.wait_figure("mounts", "unknown")
         if PICTURES:

@@ -96,7 +96,7 @@ def test_status_and_doctor_begin_with_what_is_wrong(env):
             expect(sh.raw, rf"\A{YELLOW}Degraded", f"{RED}down")
 
             b.kill()
-            text = sh.wait_screen("status", r"\ACritical: no quorum", r"^alpha +1 .* no leader +- ")
+            text = sh.wait_screen("status", r"\ACritical: no majority", r"^alpha +1 .* no leader +- ")
             check(len(text.splitlines()) < 24, f"the verdict has left the screen:\n{text}")
             equal(sh.code, 0, "the exit code of status without a quorum")
             text = sh.screen("doctor")
@@ -108,7 +108,7 @@ def test_status_and_doctor_begin_with_what_is_wrong(env):
             expect(sh.screen("monitor --once"), r"^1 +alpha ", r"^3 +gamma +down: ")
 
             a.kill()
-            expect(sh.screen("status"), r"\ACritical: no quorum", "^raftctl: no node responds", "raftctl doctor$")
+            expect(sh.screen("status"), r"\ACritical: no majority", "^raftctl: no node responds", "raftctl doctor$")
             equal(sh.code, 3, "the exit code of status if no node responds")
 
 
@@ -147,7 +147,7 @@ def test_a_terminal_wraps_no_line_and_shows_the_hosts_of_monitor(env):
 
 
 def test_the_help_of_status_names_the_command_for_monitoring(env):
-    expect(text_of(run([program("raftctl"), "status", "--help"], env.dir)), r"without a quorum\. It then still exits\s+with 0",
+    expect(text_of(run([program("raftctl"), "status", "--help"], env.dir)), r"without a majority\. It then still exits\s+with 0",
            "For cron and Nagios, use 'raftctl doctor'")
 
 

@@ -101,7 +101,7 @@ def test_the_life_of_a_cluster_with_names_and_mounts(env):
         b.kill()
         wanted = {"mnt-a": "no leader", "mnt-b": "lost", "mnt-web": "no leader", "mnt-copy-web": "stale"}
         wait_for(lambda: states_of_mounts(a) == wanted, 20, f"the mounts {wanted}", every=0.1)
-        expect(a.ctl("status"), "^web .* stale: reads come from its saved copy$", "4 of 4 mounts are not ok", "^no quorum")
+        expect(a.ctl("status"), "^web .* stale: reads come from its saved copy$", "4 of 4 mounts are not ok", "^no majority")
         expect(a.ctl("leave", "--dry-run", code=3), "would have no working majority: node 2 is down")
 
 

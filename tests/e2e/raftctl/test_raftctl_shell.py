@@ -295,7 +295,7 @@ def test_ctrl_c_ends_a_command_and_not_the_shell(env):
         t.expect("interrupted; the change may or may not have happened", 5)
         t.expect("raftctl> ")
         t.type("status\n")
-        t.expect(r"(?s)no quorum.*\n\S+ +1 +(follower|leader|\S*candidate) ")
+        t.expect(r"(?s)no majority.*\n\S+ +1 +(follower|leader|\S*candidate) ")
         t.type("quit\n")
         equal(t.end(), 0, "exit code")
         c.start(2, 3)

@@ -206,7 +206,7 @@ def test_a_proxy_keeps_its_list_and_catches_up(env):
         n1.cut_off()
         proxy.boot()
         web1.must("systemctl restart nginx")
-        wait_for_message(proxy, "no quorum|no node responded")
+        wait_for_message(proxy, "no majority|no node responded")
         equal(loaded_servers(proxy), ["web1-nginx", "web2-nginx"], "the servers in the outage")
         equal(proxy.must("curl -s http://localhost/"), "web1", "the answer in the outage")
         n1.reconnect()

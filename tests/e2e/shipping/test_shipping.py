@@ -165,7 +165,7 @@ def test_raftd_tells_systemd_that_it_is_ready_only_once_it_has_a_leader(env):
             cluster.start(1)
         finally:
             del os.environ["NOTIFY_SOCKET"]
-        wait_for(lambda: heard("STATUS=waits for a quorum"), 5, "the node to say that it waits")
+        wait_for(lambda: heard("STATUS=waits for a majority"), 5, "the node to say that it waits")
         check("READY=1" not in said, f"ready without a leader: {said}")
         cluster.start(2)
         wait_for(lambda: heard("READY=1"), 5, "READY=1")
