@@ -116,7 +116,9 @@ static int choose_cluster(const struct backup_request *req, const char *dir,
 	const bool is_latest = strcmp(req->name, "latest") == 0;
 	struct backup_list latest = {0};
 	struct backup_name own = {0};
-	const bool is_member = own_backups_name(req->cluster_file, &own);
+	/* A restore founds a new cluster, which has no backups yet. */
+	const bool is_member =
+	        req->purpose != BACKUP_TO_RESTORE && own_backups_name(req->cluster_file, &own);
 	const bool has_own = is_member && backup_list_count_foreign(list, &own) < list->n;
 	size_t chosen = 0;
 

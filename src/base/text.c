@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -209,4 +210,15 @@ struct text_count text_count(uint64_t n, const char *singular, const char *plura
 bool text_has_prefix(const char *text, const char *prefix)
 {
 	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+void text_put_base64(struct buf *b, const void *p, size_t n)
+{
+	const size_t most = 3u << 20; /* EVP_EncodeBlock() needs a length that fits into an int */
+
+	for (const uint8_t *at = p, *end = at + n; at < end; at += most) {
+		size_t left = (size_t)(end - at), take = left < most ? left : most;
+
+		b->len += (size_t)EVP_EncodeBlock(buf_reserve(b, take * 4 / 3 + 5), at, (int)take);
+	}
 }

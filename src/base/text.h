@@ -16,6 +16,7 @@ void text_put_escaped(struct buf *b, const void *p, size_t n);
 /* The same for messages: backslashes stay, so that text that is escaped already does not change. */
 void text_put_printable(struct buf *b, const void *p, size_t n);
 bool text_is_printable(const char *text); /* whether text_put_printable() would not change it */
+void text_put_base64(struct buf *b, const void *p, size_t n); /* with padding (RFC 4648, 4) */
 bool text_has_prefix(const char *text, const char *prefix);
 
 /* Like fprintf(3), but everything except the newlines of `fmt` itself is written as by

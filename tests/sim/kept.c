@@ -506,7 +506,7 @@ const struct kept_plan kept_plans[] = {
          "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=9591781363485139155",
          "host $a: recovers;"
-         "doctor on host $a: no quorum {$a outranks $b, $b runs, not $a has the member $b, "
+         "doctor on host $a: no majority {$a outranks $b, $b runs, not $a has the member $b, "
          "$b distrusts $a}"},
         /* Two nodes with slow clocks recover against the same winner. */
         {"same_epoch_twice", 1017,

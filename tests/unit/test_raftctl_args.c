@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../src/base/base64.h"
+#include "../../src/base/text.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/survey.h"
 #include "../../src/raftctl/core/ctl.h"
@@ -488,7 +488,7 @@ START_TEST(test_base64_as_in_rfc_4648)
 		struct buf b;
 
 		b = (struct buf){0};
-		base64_put(&b, pairs[i][0], strlen(pairs[i][0]));
+		text_put_base64(&b, pairs[i][0], strlen(pairs[i][0]));
 		buf_put_u8(&b, 0);
 		ck_assert_str_eq((const char *)b.data, pairs[i][1]);
 		buf_free(&b);

@@ -1,17 +1,13 @@
 /* Counts the lookups that follow each other quickly. */
 #include "busy_names.h"
 
-#include "kernel_cache.h"
-
 /* Programs such as mv(1) look a file up several times before they change its name. */
 #define DIRECTORY_LOOKUPS 4u
 #define FILE_LOOKUPS      8u
 #define BUSY_PAUSE_MS_MAX 250u /* a busy name stays so across such a pause */
 #define WALK_FILES        16u
 #define WALK_PAUSE_MS_MAX 100u
-#define REST_MS           500u
-
-static_assert(REST_MS >= KERNEL_CACHE_MARGIN_MS, "see kernel_cache_note_rename()");
+#define GAP_MS_MAX        4u /* between the lookups that make a name busy */
 
 static uint64_t count_lookup(struct recent_lookups *recent, uint64_t version, uint64_t now_ms)
 {
@@ -43,7 +39,7 @@ bool busy_names_note_lookup(struct mount *m, uint64_t name, const struct fs_attr
 	const bool is_busy = n >= (is_directory ? DIRECTORY_LOOKUPS : FILE_LOOKUPS);
 
 	if (recent != NULL)
-		recent->until_ms = now_ms + (is_busy ? BUSY_PAUSE_MS_MAX : KERNEL_CACHE_MS);
+		recent->until_ms = now_ms + (is_busy ? BUSY_PAUSE_MS_MAX : GAP_MS_MAX);
 	if (attr != NULL && !is_directory && n == 1) {
 		(void)count_lookup(walk, 0, now_ms);
 		walk->until_ms = now_ms + WALK_PAUSE_MS_MAX;
@@ -70,7 +66,7 @@ void busy_names_note_change(struct mount *m)
 
 void busy_names_rest(struct mount *m, uint64_t name)
 {
-	m->busy_names.rests_until_ms[name % RESTING_NAMES] = mount_now_ms(m) + REST_MS;
+	m->busy_names.rests_until_ms[name % RESTING_NAMES] = mount_now_ms(m) + BUSY_NAMES_REST_MS;
 }
 
 bool busy_names_is_resting(const struct mount *m, uint64_t name)

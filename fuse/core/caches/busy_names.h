@@ -5,6 +5,8 @@
 
 #include "../state/mount_state.h"
 
+#define BUSY_NAMES_REST_MS 500u /* see busy_names_rest() */
+
 /* Count a lookup of the object `name`, which has found `attr`, or nothing if that is NULL. Returns whether the name is
  * busy. */
 bool busy_names_note_lookup(struct mount *m, uint64_t name, const struct fs_attr *attr);

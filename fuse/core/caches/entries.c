@@ -2,7 +2,6 @@
 #include "entries.h"
 
 #include <errno.h>
-#include "kept_names.h"
 #include "kernel_cache.h"
 #include "../locks/truncation.h"
 #include "../open_files/past_inodes.h"
@@ -71,8 +70,11 @@ static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
 		k->past_base = r->args.past_base;
 	}
 	if (timeouts.name_s > 0)
-		kept_names_note(m, attr->ino, r->parent,
-		                kernel_cache_name_of(m, r->parent, fs_str_of(r->name)));
+		kernel_inodes_keep_name(
+		        &m->kernel_inodes, attr->ino,
+		        (struct kept_name){r->parent,
+		                           kernel_cache_name_of(m, r->parent, fs_str_of(r->name)),
+		                           mount_now_ms(m)});
 	if (r->name[0] != '\0')
 		inode_add_name(&m->inodes, attr, r->parent, fs_str_of(r->name));
 }

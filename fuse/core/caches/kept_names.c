@@ -5,25 +5,6 @@
 #include "entries.h"
 #include "../state/send_reply.h"
 
-#define FORMER_NAME_MS                                                                             \
-	10000u /* a renamed file gets no timeout for this long after that of its former name */
-
-bool kept_names_allow(const struct mount *m, uint64_t ino, uint64_t name)
-{
-	const struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, ino);
-
-	return k == NULL || k->kept_name.object == 0 || k->kept_name.object == name ||
-	       mount_now_ms(m) >= k->kept_name.at_ms + FORMER_NAME_MS;
-}
-
-void kept_names_note(struct mount *m, uint64_t ino, uint64_t dir, uint64_t name)
-{
-	struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, ino);
-
-	if (k != NULL && k->dir == NULL)
-		k->kept_name = (struct kept_name){dir, name, mount_now_ms(m)};
-}
-
 const struct kept_name *kept_names_find(const struct mount *m, pid_t tid, uint64_t ino)
 {
 	const struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, ino);

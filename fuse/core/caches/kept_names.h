@@ -6,11 +6,6 @@
 
 #include "../state/mount_state.h"
 
-/* Whether the file `ino` may get a timeout for the object `name`. The mount remembers only one name for each file. */
-bool kept_names_allow(const struct mount *m, uint64_t ino, uint64_t name);
-/* The kernel has got such a timeout for a name in the directory `dir`. */
-void kept_names_note(struct mount *m, uint64_t ino, uint64_t dir, uint64_t name);
-
 /* Returns the name by which thread `tid` may have reached `ino` without a LOOKUP, or NULL. */
 const struct kept_name *kept_names_find(const struct mount *m, pid_t tid, uint64_t ino);
 /* Whether the thread must repeat its system call, because `name` may not lead to `ino` any more. */

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "busy_names.h"
-#include "kept_names.h"
 #include "../locks/truncation.h"
 #include "../open_files/handle.h"
 #include "../open_files/sized_reads.h"
@@ -259,6 +258,8 @@ static uint64_t name_of_request(const struct request *r)
 	return kernel_cache_name_of(r->mount, r->parent, fs_str_of(r->name));
 }
 
+static_assert(BUSY_NAMES_REST_MS >= KERNEL_CACHE_MARGIN_MS);
+
 void kernel_cache_note_rename(const struct request *r)
 {
 	struct mount *m = r->mount;
@@ -323,7 +324,7 @@ static bool may_keep_name(struct mount *m, uint64_t name, const struct fs_attr *
 	if (S_ISDIR(attr->mode))
 		return !ops_lacks_level(attr, ACCESS_PASS);
 	return attr->owner == 0 && may_keep_attributes(m, attr) &&
-	       kept_names_allow(m, attr->ino, name);
+	       kernel_inodes_may_keep_name(&m->kernel_inodes, attr->ino, name, mount_now_ms(m));
 }
 
 /* Whether `r` is a LOOKUP, GETATTR or READDIRPLUS of the kernel that the mount has just answered from its own cache. A

@@ -4,9 +4,7 @@
 #include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
-#include "kept_names.h"
 #include "kernel_cache.h"
-#include "../handover/messages.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
 #include "../state/send_reply.h"
@@ -15,10 +13,9 @@
 /* The entry ".." gets this inode number, because the mount does not know the real one. */
 #define INO_UNKNOWN 0xffffffffu
 
-struct listing listing_begin(fuse_req_t req, size_t size)
+struct listing listing_begin(fuse_req_t req, bool is_plus, size_t size)
 {
-	return (struct listing){req, mem_alloc(size), size,
-	                        .is_plus = messages_opcode(mount_of(req), req) == FUSE_READDIRPLUS};
+	return (struct listing){req, mem_alloc(size), size, .is_plus = is_plus};
 }
 
 /* An entry with attributes counts as a lookup. */
@@ -33,7 +30,10 @@ void listing_send(struct listing *l, uint64_t ino)
 	     fs_dirent_next(&r, &d);) {
 		(void)kernel_inodes_add(&m->kernel_inodes, &d.attr);
 		inode_add_name(&m->inodes, &d.attr, ino, d.name);
-		kept_names_note(m, d.attr.ino, ino, kernel_cache_name_of(m, ino, d.name));
+		kernel_inodes_keep_name(&m->kernel_inodes, d.attr.ino,
+		                        (struct kept_name){ino,
+		                                           kernel_cache_name_of(m, ino, d.name),
+		                                           mount_now_ms(m)});
 	}
 }
 
@@ -117,10 +117,10 @@ bool listing_cookie(struct buf *cookies, uint64_t *offset)
 	return true;
 }
 
-void listing_reply(fuse_req_t req, uint64_t ino, const struct buf *entries, size_t size,
-                   uint64_t offset)
+void listing_reply(fuse_req_t req, bool is_plus, uint64_t ino, const struct buf *entries,
+                   size_t size, uint64_t offset)
 {
-	SCOPED(listing_free) struct listing l = listing_begin(req, size);
+	SCOPED(listing_free) struct listing l = listing_begin(req, is_plus, size);
 	struct reader rd = reader_of(entries->data, entries->len);
 	bool has_room = listing_add_dots(&l, ino, offset);
 	struct fs_dirent d;

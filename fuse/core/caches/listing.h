@@ -27,7 +27,7 @@ struct listing {
 };
 
 /* Begin a reply of at most `size` bytes. */
-struct listing listing_begin(fuse_req_t req, size_t size);
+struct listing listing_begin(fuse_req_t req, bool is_plus, size_t size);
 /* Send it as the reply for the directory `ino`. */
 void listing_send(struct listing *l, uint64_t ino);
 void listing_free(struct listing *l);
@@ -43,7 +43,7 @@ bool listing_add_dirent(struct listing *l, const struct fs_dirent *d);
 bool listing_cookie(struct buf *cookies, uint64_t *offset);
 
 /* Reply with the entries of directory `ino` after `offset`. `entries` is a list of struct fs_dirent. */
-void listing_reply(fuse_req_t req, uint64_t ino, const struct buf *entries, size_t size,
-                   uint64_t offset);
+void listing_reply(fuse_req_t req, bool is_plus, uint64_t ino, const struct buf *entries,
+                   size_t size, uint64_t offset);
 
 #endif

@@ -235,7 +235,8 @@ static void points_listed_done(struct request *r, const struct fs_result *res)
 	if (has_names)
 		continue_with(r, points, points_listed_done);
 	else
-		listing_reply(request_take(r), PAST_DIR, &r->args.file->text, r->args.size, 0);
+		listing_reply(request_take(r), r->args.file->lists_plus, PAST_DIR,
+		              &r->args.file->text, r->args.size, 0);
 }
 
 void past_dir_readdir(struct mount *m, fuse_req_t req, struct file *dir, size_t size, off_t off)
@@ -252,7 +253,7 @@ void past_dir_readdir(struct mount *m, fuse_req_t req, struct file *dir, size_t 
 	if (!past_admits(m, req)) {
 		(void)send_reply_err(req, EACCES);
 	} else if (off != 0) {
-		listing_reply(req, PAST_DIR, &dir->text, size, (uint64_t)off);
+		listing_reply(req, dir->lists_plus, PAST_DIR, &dir->text, size, (uint64_t)off);
 	} else {
 		buf_clear(&dir->text);
 		request_start(m, req, &a);

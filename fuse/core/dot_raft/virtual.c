@@ -137,7 +137,8 @@ void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 	(void)send_reply_attr(req, &st, 0.0);
 }
 
-void virtual_readdir(struct mount *m, fuse_req_t req, size_t size, off_t off)
+void virtual_readdir(struct mount *m, fuse_req_t req, const struct file *dir, size_t size,
+                     off_t off)
 {
 	SCOPED(buf_free) struct buf entries = {};
 
@@ -150,7 +151,7 @@ void virtual_readdir(struct mount *m, fuse_req_t req, size_t size, off_t off)
 		                                  .attr = {.ino = file_ino(i), .mode = st.st_mode},
 		                                  .name = fs_str_of(file_names[i])});
 	}
-	listing_reply(req, VIRTUAL_DIR, &entries, size, (uint64_t)off);
+	listing_reply(req, dir->lists_plus, VIRTUAL_DIR, &entries, size, (uint64_t)off);
 }
 
 /* ---- open and read ---- */

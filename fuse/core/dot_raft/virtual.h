@@ -47,7 +47,8 @@ void virtual_lookup(struct mount *m, fuse_req_t req, fuse_ino_t parent, const ch
 void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino);
 void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi);
 void virtual_read(fuse_req_t req, size_t size, off_t off, const struct file *f, bool is_for_pages);
-void virtual_readdir(struct mount *m, fuse_req_t req, size_t size, off_t off);
+void virtual_readdir(struct mount *m, fuse_req_t req, const struct file *dir, size_t size,
+                     off_t off);
 
 /* When the mount ends: an open(2) of a file in .raft/ that waits for nodes fails with ENOTCONN. */
 void virtual_abandon(struct mount *m);

@@ -74,20 +74,6 @@ const struct kernel_message *messages_find(const struct mount *m, uint64_t uniqu
 	return k;
 }
 
-uint32_t messages_opcode(const struct mount *m, fuse_req_t req)
-{
-	const struct kernel_messages *all = &m->messages;
-	struct fuse_in_header head;
-	struct kernel_message *k;
-
-	if (all->current != 0 && req == all->current_req)
-		return all->opcode;
-	HASH_FIND(by_req, all->by_req, &req, sizeof(fuse_req_t), k);
-	rfs_check(k != NULL);
-	memcpy(&head, k->bytes, sizeof(head));
-	return head.opcode;
-}
-
 static void free_message(struct kernel_messages *all, struct kernel_message *k)
 {
 	HASH_DELETE(hh, all->unanswered, k);

@@ -24,8 +24,6 @@ bool messages_process(struct mount *m, struct fuse_session *session, void *bytes
 /* Call this for each reply. Frees the copy of the request, and returns the kernel's id of it. */
 uint64_t messages_end(struct mount *m, fuse_req_t req);
 
-/* The FUSE opcode of the unanswered request `req`. */
-uint32_t messages_opcode(const struct mount *m, fuse_req_t req);
 /* Returns the unanswered request with the kernel's id `unique`, or NULL. */
 const struct kernel_message *messages_find(const struct mount *m, uint64_t unique);
 void messages_free(struct mount *m);

@@ -70,6 +70,7 @@ struct file {
 	bool has_seen_change;     /* a file in the directory was changed since it was opened */
 	bool has_missed_change;   /* the mount let such a change pass without searching for a lock */
 	bool lists_keys;          /* the directory is .raft/keys; each READDIR sets this */
+	bool lists_plus; /* the current request is a READDIRPLUS; the kernel sends one at a time */
 	struct file *prev, *next; /* in the list of open files */
 	UT_hash_handle hh;        /* in mount->by_handle */
 };

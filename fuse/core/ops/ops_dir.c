@@ -6,6 +6,7 @@
 #include "ops.h"
 
 #include <errno.h>
+#include <linux/fuse.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../caches/entries.h"
@@ -68,7 +69,8 @@ static void start_listing(struct mount *m, fuse_req_t req, struct file *dir, uin
 
 static void listing_done(struct request *r, const struct fs_result *res)
 {
-	SCOPED(listing_free) struct listing l = listing_begin(r->req, r->args.size);
+	SCOPED(listing_free)
+	struct listing l = listing_begin(r->req, r->args.file->lists_plus, r->args.size);
 	uint64_t ino = r->args.op.ino, last = r->args.offset;
 	struct file *dir = r->args.file;
 	const uint64_t shown = dir->lists_keys ? KEYS_DIR : ino;
@@ -127,8 +129,8 @@ static void table_found_done(struct request *r, const struct fs_result *res)
 		start_listing(r->mount, request_take(r), r->args.file, res->attr.ino, r->args.size,
 		              r->args.offset);
 	else if (res->err == -ENOENT)
-		listing_reply(request_take(r), KEYS_DIR, &(struct buf){0}, r->args.size,
-		              r->args.offset);
+		listing_reply(request_take(r), r->args.file->lists_plus, KEYS_DIR, &(struct buf){0},
+		              r->args.size, r->args.offset);
 	else
 		request_reply_code(r, reply_errno(res->err, false));
 }
@@ -162,6 +164,7 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 	dir->end_offset = 0;
 	dir->was_listed = true;
 	dir->lists_keys = ino == KEYS_DIR;
+	dir->lists_plus = m->messages.opcode == FUSE_READDIRPLUS;
 	if (past_dir_has(ino))
 		past_dir_readdir(m, req, dir, size, off);
 	else if (ended)
@@ -173,7 +176,7 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 		                                           .size = size,
 		                                           .offset = cookie});
 	else if (virtual_is(ino))
-		virtual_readdir(m, req, size, off);
+		virtual_readdir(m, req, dir, size, off);
 	else
 		start_listing(m, req, dir, ino, size, cookie);
 }

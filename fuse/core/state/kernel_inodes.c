@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include "../../../src/base/mem.h"
 
+/* A renamed file gets no timeout for this long after that of its former name. */
+#define FORMER_NAME_MS 10000u
+
 struct kernel_inode *kernel_inodes_find(const struct kernel_inodes *t, uint64_t ino)
 {
 	struct kernel_inode *k;
@@ -45,6 +48,23 @@ void kernel_inodes_update(struct kernel_inodes *t, const struct fs_attr *attr)
 
 	if (dir != NULL)
 		*dir = *attr;
+}
+
+bool kernel_inodes_may_keep_name(const struct kernel_inodes *t, uint64_t ino, uint64_t name,
+                                 uint64_t now_ms)
+{
+	const struct kernel_inode *k = kernel_inodes_find(t, ino);
+
+	return k == NULL || k->kept_name.object == 0 || k->kept_name.object == name ||
+	       now_ms >= k->kept_name.at_ms + FORMER_NAME_MS;
+}
+
+void kernel_inodes_keep_name(struct kernel_inodes *t, uint64_t ino, struct kept_name name)
+{
+	struct kernel_inode *k = kernel_inodes_find(t, ino);
+
+	if (k != NULL && k->dir == NULL)
+		k->kept_name = name;
 }
 
 void kernel_inodes_forget(struct kernel_inodes *t, uint64_t ino, uint64_t n_lookups)

@@ -68,6 +68,12 @@ struct kernel_inode *kernel_inodes_find(const struct kernel_inodes *t, uint64_t 
 struct kernel_inode *kernel_inodes_add(struct kernel_inodes *t, const struct fs_attr *attr);
 /* If `attr` belongs to a directory that the kernel holds, remember these newer attributes. */
 void kernel_inodes_update(struct kernel_inodes *t, const struct fs_attr *attr);
+/* Whether the file `ino` may get a timeout for the object `name`. The mount remembers only one such name for each
+ * file. */
+bool kernel_inodes_may_keep_name(const struct kernel_inodes *t, uint64_t ino, uint64_t name,
+                                 uint64_t now_ms);
+/* The kernel has got that timeout. Nothing happens for a directory. */
+void kernel_inodes_keep_name(struct kernel_inodes *t, uint64_t ino, struct kept_name name);
 /* Handle a FORGET: subtract `n_lookups` from the inode's lookup count, and remove the inode when that reaches 0. */
 void kernel_inodes_forget(struct kernel_inodes *t, uint64_t ino, uint64_t n_lookups);
 void kernel_inodes_free(struct kernel_inodes *t);

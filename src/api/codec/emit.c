@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include "../../base/base64.h"
 #include "../../base/text.h"
 
 /* ---- JSON ---- */
@@ -200,7 +199,7 @@ static void begin_bytes(struct emitter *e, uint32_t number, const char *name, si
 void emit_value_part(struct emitter *e, struct fs_str part)
 {
 	if (e->format == API_JSON)
-		base64_put(&e->bytes, part.p, part.len);
+		text_put_base64(&e->bytes, part.p, part.len);
 	else
 		buf_put(&e->bytes, part.p, part.len);
 }

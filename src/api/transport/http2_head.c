@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include "../../base/base64.h"
 #include "../exchange/exchange_types.h"
 #include "../../base/text.h"
 
@@ -139,7 +138,7 @@ static void put_error_details(struct buf *b, const struct api_error *error)
 	emit_number(&status, 1, "code", error->code);
 	emit_text(&status, 2, "message", error->text);
 	api_error_emit_details(error, &status);
-	base64_put(b, status.bytes.data, status.bytes.len);
+	text_put_base64(b, status.bytes.data, status.bytes.len);
 	buf_free(&status.bytes);
 }
 

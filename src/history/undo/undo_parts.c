@@ -148,6 +148,32 @@ static void drop_noise(struct pause_search *s)
 	}
 }
 
+static int take_if_of_process(const struct past_change *c, void *stamp)
+{
+	const struct past_stamp *own = stamp;
+
+	return c->stamp.job == own->job && source_is_same_process(c->stamp.command, own->command);
+}
+
+/* Whether the process has a command directly before or after u->part. That is much cheaper to find out than reading its
+ * whole job. Returns 1, 0 or an error. */
+static int has_next_command(struct undo *u)
+{
+	struct past_stamp own = u->part.stamp;
+	const struct history_query earlier = {"", .to = PAST_NOW,
+	                                      .source = {own.job, (uint32_t)(own.command -
+	                                                                     SOURCE_RESUME_STEP)}},
+	                           later = {"", .to = PAST_NOW,
+	                                    .source = {own.job, (uint32_t)(own.command +
+	                                                                   SOURCE_RESUME_STEP)}};
+	int rc;
+
+	history_read_steps_ahead(u->cluster, &earlier);
+	history_read_steps_ahead(u->cluster, &later);
+	rc = history_read_steps(u->cluster, &earlier, take_if_of_process, &own);
+	return rc != 0 ? rc : history_read_steps(u->cluster, &later, take_if_of_process, &own);
+}
+
 int undo_find_paused(struct undo *u, const char *key, struct text_list *keys)
 {
 	const struct past_stamp *own = &u->part.stamp;
@@ -160,6 +186,9 @@ int undo_find_paused(struct undo *u, const char *key, struct text_list *keys)
 	if (own->job == 0 || strcmp(s.program, "raftctl") == 0 || u->options.is_running == NULL ||
 	    u->options.is_running(own->job, s.program))
 		return 0;
+	/* A limited caller may not see the next command. */
+	if (!cluster_is_limited(u->cluster) && (rc = has_next_command(u)) <= 0)
+		return rc;
 	rc = history_read_steps(u->cluster, &q, take_paused, &s);
 	drop_noise(&s);
 	text_list_free(&s.created);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/base64.h"
+#include "../../base/text.h"
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../status/facts.h"
@@ -43,7 +43,7 @@ void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t 
 		return;
 	}
 	key = mem_printf("%s_base64", name);
-	base64_put(&text, p, n);
+	text_put_base64(&text, p, n);
 	rfs_check(json_object_set_new(object, key, json_stringn((char *)text.data, text.len)) == 0);
 	free(key);
 }

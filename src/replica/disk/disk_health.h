@@ -8,7 +8,7 @@
  *
  * A node with a failing disk exits at its next write to the log, and after that nobody can ask it for the reason. So
  * the node reports a failed probe to the other members immediately. They remember the error until the node reports that
- * its disk works. docs/internals/state-machine.md describes what the probes cost. */
+ * its disk works. */
 #ifndef RFS_REPLICA_DISK_HEALTH_H
 #define RFS_REPLICA_DISK_HEALTH_H
 

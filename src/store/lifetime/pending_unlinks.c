@@ -27,7 +27,7 @@ struct store_unlink_part {
 	uint64_t index, part;
 	struct store_unlink_part *prev, *next;
 	size_t n;
-	[[gnu::counted_by(n)]] uint64_t inos[];
+	uint64_t inos[];
 };
 
 static struct store_unlink_part *add_part(struct store *s, uint64_t index, uint64_t part, size_t n)

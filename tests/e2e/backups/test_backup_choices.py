@@ -65,7 +65,7 @@ def test_daily_backups_with_the_oldest_data_are_deleted(env):
         a = cluster.host("a").init(*options)
         nightly(a, "new cluster", 0)
         ctl(env, "extract", directory, "conf", "--identity", key, code=2)
-        equal(ctl(env, "--data-dir", a.data, "extract", directory, "conf", "--identity", key), b"new cluster", "the value of the new cluster")
+        equal(ctl(env, "--data-dir", a.data, "extract", directory, "conf", "--identity", key), b"new cluster", "its value")
 
 
 @limit(60)

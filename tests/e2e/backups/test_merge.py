@@ -141,8 +141,8 @@ def test_merge_without_history_brings_no_removed_file_back(env):
     with split(env, "for f in key edited secret; do echo 0 >$f; done", "chmod 600 key; sed -i s/0/1/ edited; mv secret old; echo 1 >new",
                "rm key edited", history=False) as s:
         s.cluster.ctl("destroy", "secret", "--yes", "--timeout", 1, code=None)
-        equal(s.merge(1), {"copy": ["new"], "conflicts": ["edited", "key", "old"]}, "the merge")
-        equal(s.files(), ["new:1"], "the files")
+        equal(s.merge(1), {"conflicts": ["edited", "key", "new", "old"]}, "the merge")
+        equal(s.files(), [], "the files")
 
 
 @limit(90)
@@ -166,7 +166,7 @@ def test_merge_takes_a_deployed_directory_from_one_side(env):
         deploy("apps/busy", 0, 2)
         deploy("apps/theirs", 2, 2)
         equal(s.merge(1), {"copy": ["apps/ours/a/x", "apps/ours/b/y"],
-                           "conflicts": [f"apps/{key}{path}" for key in ("both", "busy") for path in ("", "/a", "/a/x")]}, "the merge")
+                           "conflicts": [f"apps/{key}{path}" for key in ("both", "busy") for path in ("", "/a/x")]}, "the merge")
 
 
 def test_merge_with_a_low_index_loses_nothing(env):

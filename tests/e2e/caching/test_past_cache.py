@@ -27,7 +27,8 @@ def test_a_copy_of_the_past_needs_few_round_trips_and_shows_that_point(env):
         for value in "one", "two":
             sent = Counter(mount).during(lambda: tool("cp", "-a", mount / f".raft/history/{value}/app", env.dir / value))
             check(sum(sent.values()) <= FILES, f"the requests of cp -a: {sent}")
-        for value, top in ("one", env.dir / "one"), ("two", env.dir / "two"), ("one", mount / ".raft/history/one/app"), ("three", mount / "app"):
+        for value, top in (("one", env.dir / "one"), ("two", env.dir / "two"), ("one", mount / ".raft/history/one/app"),
+                           ("three", mount / "app")):
             equal([(top / f"b/{i}").read_text() for i in range(FILES // 2)], [f"{value}{i}" for i in range(FILES // 2)], f"{top}")
 
 

@@ -153,7 +153,7 @@ def test_commands_that_read_a_tree(env):
     with env.cluster(n=1) as cluster, metered(env, cluster) as meter:
         cluster.ctl("deploy", make_tree(env.dir / "conf"), "app")
         meter.command("show app", Cost(7, 125_000, 0))
-        meter.command(f"export {env.dir}/exported{{}} app", Cost(6, 135_000, 0))
+        meter.command(f"export {env.dir}/exported{{}} app", Cost(8, 135_000, 0))  # it first finds its moment
         meter.command(f"sync app {env.dir}/copy{{}} --once", Cost(11, 140_000, 0))
 
 

@@ -88,7 +88,7 @@ def test_any_tree_can_follow_any_other(env):
             fill_at_random(source := make(env.dir / "src", {}), chance, 2)
             deploy(cluster, "-" if number % 2 else source, "app", "--yes", "--allow-empty", data=tar_of(source))
             equal(shape(mount / "app"), shape(source), f"tree {number}")
-            cluster.ctl("deploy", source if number % 2 else "-", "app", "--dry-run", data=tar_of(source))
+            cluster.ctl("deploy", source if number % 2 else "-", "app", "--dry-run", "--allow-empty", data=tar_of(source))
         equal(inodes_of(mount), len(shape(source)) + 1, "the inodes in use")
     cluster.ctl("check", cluster.data(1))
 

@@ -282,10 +282,10 @@ def test_a_command_has_one_number_and_one_line(env):
     in_script("rm -r app/sub", mount.path)
     cluster.ctl("revert", "app", "--before", number)
     equal(state_of(mount / "app"), before, "the tree after revert --before")
-    for args in (["undo"], ["undo", "app", "--job", "1"], ["undo", "--job", "app"], ["revert", "--before", "now"],
-                 ["revert", "--before", "1", "--to", "1"]):
+    for args in (["undo"], ["undo", "app", "--job", "1"], ["undo", "--job", "app"], ["revert", "app", "--before", "now"],
+                 ["revert", "app", "--before", "1", "--to", "1"]):
         cluster.ctl(*args, code=2)
-    for args in (["undo", "--job"], ["revert", "--before"]):
+    for args in (["undo", "--job"], ["revert", "app", "--before"]):
         check("no change with this number" in text_of(cluster.ctl(*args, "999999", code=1)), f"{args} with a wrong number")
 
 

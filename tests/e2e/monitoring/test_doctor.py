@@ -63,7 +63,7 @@ def test_a_port_that_is_closed_in_one_direction_and_a_silent_host(env):
         doctor = Doctor(env, cluster.toml, cluster.inside(1))
         doctor.finds(f"problem ports: node 2 cannot reach node 3 .* # on {cluster.host(3)};.* port {cluster.ports[3]}")
         cluster.hosts.isolate(3)
-        doctor.finds(f"problem ports: this host cannot reach node 3: .* -> raftctl doctor +# on {cluster.host(3)}")
+        doctor.finds(f"problem nodes: this host cannot reach node 3: .* -> raftctl doctor +# on {cluster.host(3)}")
         cluster.kill(1, 2, 3)
 
 

@@ -112,7 +112,7 @@ def test_a_rejected_deployment_is_undone_without_the_history(env):
         equal(site.results(), ["ok"] * 3, "the results after the undo")
         for files, key in (({"x": "bad"}, "web/app/new/deep"), ({"app/conf": "bad"}, "web"), ({"web/app/conf": "bad"}, "/")):
             equal(state_of(top), before, "the files after the undo")
-            result = json.loads(site.deploy(files, "--wait", "--json", "--yes", key=key, code=1).stdout)["rollout"]
+            result = json.loads(site.deploy(files, "--wait", "--json", "--force", key=key, code=1).stdout)["rollout"]
             equal((result["state"], result["undone"]), ("rejected", True), f"the result for {key}")
         equal(state_of(top), before, "the files after the last undo")
 

@@ -129,7 +129,7 @@ def test_privileges_are_exported_on_request_only(env):
 
         def exported(*args):
             out = env.dir / f"out{len(args)}"
-            done = c.ctl("export", *args, out)
+            done = c.ctl("export", *args, out, code=0 if args else 1)
             modes = {name: stat.S_IMODE(os.stat(out / name).st_mode) for name in os.listdir(out)}
             return modes, os.listxattr(out / "capable"), done.stderr.decode()
 

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import Cluster, check, equal, errno_of, limit, program, run, text_of
 from managed import ManagedCluster
-from questions import asks, on_terminal
+from questions import on_terminal
 
 # (command, regular expression for its output, [(command with keys, regular expression for its output afterwards)]).
 # {file} and {dir} are spelled in each way, and {key} is the directory's key. The rows run in this order.
@@ -169,9 +169,10 @@ def test_a_symbolic_link_is_never_taken_for_an_absent_key(env):
         says(done, "former is a symbolic link")
         says(ctl(cluster, "/", "destroy", mount / "out/x", code=2), "leads to /usr/x")
         says(ctl(cluster, "/", "destroy", mount / "loop/x", code=2), "too many symbolic links")
-        says(ctl(cluster, "/", "destroy", mount / "current", "--yes"), "current is a symbolic link to v2", "keeps all its values")
+        says(ctl(cluster, "/", "destroy", mount / "current", "--yes", code=1), "current is a symbolic link to v2", "keeps all its values")
+        ctl(cluster, "/", "destroy", mount / "current", "--yes", "--force")
         equal((mount / "v2/password").read_text(), "secret", "the link's target")
-        done = ctl(cluster, "/", "destroy", "-r", mount / "v2", "--yes")
+        done = ctl(cluster, "/", "destroy", "-r", mount / "v2", "--yes", "--force")
         says(done, "v2/far is a symbolic link to ../other")
         check(b"near" not in done.stderr, f"a link to a destroyed file is reported: {text_of(done)}")
 
