@@ -15,6 +15,7 @@ from slices import load
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "e2e/lib"))
 import harness  # noqa: E402
+from hosts import OPEN_TOML, bootstrap  # noqa: E402
 
 BUILD = harness.TREE / "build/bench"
 FAILURES = (OSError, subprocess.CalledProcessError, harness.Failure)
@@ -98,6 +99,11 @@ def new_cluster(api=False, prefix=(), tls=False, hosts=None):
         cluster.toml.write_text(text)
         if tls:
             cluster.certify()
+        # --against can name a build of 1.x, which needs neither of these steps and knows neither.
+        if hosts and "--bootstrap" in subprocess.check_output([harness.program("raftd"), "--help"], text=True):
+            cluster.toml.write_text(text + OPEN_TOML)
+            for id in cluster.ids:
+                bootstrap(cluster.toml, id)
         cluster.inside = lambda name: [*(hosts.inside(name) if hosts else ()), *prefix]
         try:
             cluster.start()
