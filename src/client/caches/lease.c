@@ -534,7 +534,8 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 	q->lease = make_report(l);
 	q->lease.is_valid = now_ms < l->until_ms;
 	q->lease.version = FS_VERSION_MIN;
-	q->lease.caches_past = object_read_is_of_past(&q->op);
+	q->lease.caches_past =
+	        to->cluster_version >= FS_VERSION_2_0 && object_read_is_of_past(&q->op);
 	q->lease.dropped = l->dropped.data;
 	q->lease.dropped_len = (uint32_t)l->dropped.len;
 	if (q->op.kind == FS_OP_UNLOCK && object_op_is_flock(&q->op) && q->lease.is_valid)

@@ -1,6 +1,7 @@
 """Handovers between today's raftfs and that of the last release, and the refusal of older ones."""
 
 import fcntl
+import os
 import signal
 import subprocess
 
@@ -165,3 +166,39 @@ def test_an_older_mount_is_refused_by_name_and_keeps_running(env):
             equal((f.write(b"x"), try_flock(m / "file"), version_of(m)), (1, "EAGAIN", OLDER), "a write, the lock and the release")
         check("handover" not in m.proc.said(), f"the old process has begun a handover: {m.proc.said()}")
         m.stop()
+
+
+def contents_of(root):
+    return {str(path.relative_to(root)): (path.read_text(), os.getxattr(path, "user.kind")) for path in root.glob("*/*")}
+
+
+@limit(60)
+def test_mounts_of_both_releases_walk_the_present_and_the_past_on_nodes_of_both(env):
+    """Walks prefetch, and a node refuses a request with a field that it does not know."""
+    last, today, source = programs_of(LAST), harness.BIN, env.dir / "source"
+    for i in range(120):
+        path = source / f"dir-{i // 4}" / f"file-{i}"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(str(i))
+        os.setxattr(path, "user.kind", b"%d" % i)
+    subprocess.run(["tar", "--xattrs", "-cf", env.dir / "tree.tar", "-C", source, "."], check=True)
+
+    def walk_on_new_mounts(c, nodes):
+        for programs, name in (today, "today"), (last, "last"):
+            with programs_in(programs):
+                m = c.mount(f"{name}-on-{nodes}")
+            for tree in "tree", ".raft/history/before/tree":
+                subprocess.run(["find", m / tree, "-name", "none"], check=True)
+                equal(contents_of(m / tree), contents_of(source), f"{tree} in the mount {name}, with the nodes {nodes}")
+            equal(status_of(m, "reconnects"), "0", f"the reconnects of the mount {name}, with the nodes {nodes}")
+
+    with programs_in(last), env.cluster(1) as c:
+        with programs_in(today):
+            c.ctl("import", env.dir / "tree.tar", "tree")
+            c.ctl("snapshot", "create", "before")
+        walk_on_new_mounts(c, "last")
+        c.stop(1)
+        with programs_in(today):
+            c.start(1)
+            c.wait_ready()
+        walk_on_new_mounts(c, "today")
